@@ -38,7 +38,7 @@ public final class Message {
     private List<String> hiddenKeys = List.of();
     /** Counts the queues that hold the message; null unless it was routed to several. */
     private @Nullable RefCount refCount;
-    private @Nullable MessageCharge charge;
+    private @Nullable MessageCapacityCharge charge;
     private long notBeforeMillis;
     private long publishedMillis;
     private @Nullable String group;
@@ -213,13 +213,13 @@ public final class Message {
         return Objects.requireNonNull(refCount).release();
     }
 
-    public Message charge(@Nullable MessageCharge value) {
+    public Message charge(@Nullable MessageCapacityCharge value) {
         charge = value;
         return this;
     }
 
     /** Returns the charge to accounts other than those of its queues, or null. */
-    public @Nullable MessageCharge charge() {
+    public @Nullable MessageCapacityCharge charge() {
         return charge;
     }
 

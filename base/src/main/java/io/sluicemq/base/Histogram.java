@@ -32,7 +32,7 @@ public final class Histogram {
     }
 
     /** For nanoseconds, from a millisecond to ten minutes. */
-    public static Histogram ofWaits() {
+    public static Histogram ofWaitTimes() {
         return new Histogram(scaled(TimeUnit.MILLISECONDS.toNanos(1),
                 1, 5, 10, 50, 100, 500, 1_000, 5_000, 10_000, 25_000, 60_000, 300_000, 600_000));
     }

@@ -67,7 +67,7 @@ class HistogramTest {
     @Test
     void shouldHaveAscendingPredefinedBounds() {
         assertThat(Histogram.ofLatencies().snapshot().bounds()).isSorted().contains(100_000L, 10_000_000_000L);
-        assertThat(Histogram.ofWaits().snapshot().bounds()).isSorted().contains(1_000_000L, 25_000_000_000L);
+        assertThat(Histogram.ofWaitTimes().snapshot().bounds()).isSorted().contains(1_000_000L, 25_000_000_000L);
         assertThat(Histogram.ofSizes().snapshot().bounds()).isSorted().contains(1_024L, 16L << 20);
     }
 }

@@ -10,7 +10,7 @@ import io.sluicemq.cli.bench.BenchmarkRunner;
 import io.sluicemq.cli.bench.BenchmarkSample;
 import io.sluicemq.cli.bench.CallbackDispatchMode;
 import io.sluicemq.cli.bench.ClientIoMode;
-import io.sluicemq.cli.bench.LoadClient;
+import io.sluicemq.cli.bench.LoadGeneratorClient;
 import io.sluicemq.cli.http.InvalidClientConfigException;
 import io.sluicemq.cli.http.TrustStoreLoader;
 import java.io.PrintWriter;
@@ -58,7 +58,7 @@ public final class BenchCommand implements Callable<Integer> {
     private static final int HEADING_INTERVAL_LINES = 20;
     private static final long SHUTDOWN_TIMEOUT_SECONDS = 30;
 
-    private final LoadClient.Factory factory;
+    private final LoadGeneratorClient.Factory factory;
 
     @Spec
     private CommandSpec spec;
@@ -230,7 +230,7 @@ public final class BenchCommand implements Callable<Integer> {
         this(null);
     }
 
-    private BenchCommand(LoadClient.Factory factory) {
+    private BenchCommand(LoadGeneratorClient.Factory factory) {
         this.factory = factory;
     }
 
@@ -248,7 +248,7 @@ public final class BenchCommand implements Callable<Integer> {
      *
      * @param factory creates the client; null to select it by {@code --protocol}
      */
-    public static CommandLine commandLine(LoadClient.Factory factory) {
+    public static CommandLine commandLine(LoadGeneratorClient.Factory factory) {
         return new CommandLine(new BenchCommand(factory))
                 .setCaseInsensitiveEnumValuesAllowed(true)
                 .setParameterExceptionHandler(new UsageErrorHandler());

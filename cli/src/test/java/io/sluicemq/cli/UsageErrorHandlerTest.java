@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.cli.admin.DeclareCommand;
 import io.sluicemq.cli.admin.DescribeCommand;
-import io.sluicemq.cli.admin.GetCommand;
+import io.sluicemq.cli.admin.ListResourcesCommand;
 import io.sluicemq.cli.admin.ReceiveCommand;
 import io.sluicemq.cli.admin.SendCommand;
 import io.sluicemq.cli.admin.StatusCommand;
@@ -76,7 +76,7 @@ class UsageErrorHandlerTest {
         return new CommandLine(CommandLine.Model.CommandSpec.create().name("sluicemq"))
                 .addSubcommand("declare", new DeclareCommand())
                 .addSubcommand("describe", new DescribeCommand())
-                .addSubcommand("get", new GetCommand())
+                .addSubcommand("get", new ListResourcesCommand())
                 .addSubcommand("receive", new ReceiveCommand())
                 .addSubcommand("send", new SendCommand())
                 .addSubcommand("status", new StatusCommand())

@@ -18,7 +18,7 @@ final class ConfiguredPassword {
     private static final SecureRandom RANDOM = new SecureRandom();
     private static final int SALT_BYTES = 16;
     /** Derives SCRAM salts from user names, so that they are stable across reloads. */
-    private static final DecoyKeyGenerator SALTS = new DecoyKeyGenerator(null, false);
+    private static final DecoyScramKeyGenerator SALTS = new DecoyScramKeyGenerator(null, false);
 
     private final byte[] salt = new byte[SALT_BYTES];
     private final byte[] digest;
@@ -40,7 +40,7 @@ final class ConfiguredPassword {
     }
 
     static ConfiguredPassword random() {
-        byte[] text = DecoyKeyGenerator.newSecret();
+        byte[] text = DecoyScramKeyGenerator.newSecret();
         return new ConfiguredPassword(null, new String(text, StandardCharsets.ISO_8859_1));
     }
 
@@ -50,7 +50,7 @@ final class ConfiguredPassword {
     }
 
     /** Returns a generator whose salts are indistinguishable from those of configured users. */
-    static DecoyKeyGenerator decoys() {
+    static DecoyScramKeyGenerator decoys() {
         return SALTS;
     }
 

@@ -14,7 +14,7 @@ public final class HashedPassword {
     /** Verifies plaintext logins. SHA-256 is the faster hash on CPUs with SHA instructions. */
     private static final ScramHash VERIFICATION_HASH = ScramHash.SHA_256;
 
-    private static final byte[] PROCESS_KEY = DecoyKeyGenerator.newSecret();
+    private static final byte[] PROCESS_KEY = DecoyScramKeyGenerator.newSecret();
 
     private final ScramKeys sha256;
     private final ScramKeys sha512;
@@ -94,7 +94,7 @@ public final class HashedPassword {
     }
 
     /** Spends as much time as {@link #matches}, for an unknown user. */
-    static void verifyDecoy(DecoyKeyGenerator decoys, String name) {
+    static void verifyDecoy(DecoyScramKeyGenerator decoys, String name) {
         decoys.keys(VERIFICATION_HASH, name).matches(VERIFICATION_HASH, "\0");
     }
 

@@ -29,7 +29,7 @@ final class LoginThrottle {
     }
 
     private static final int SLOTS = 1 << 14;
-    private static final byte[] KEY = DecoyKeyGenerator.newSecret();
+    private static final byte[] KEY = DecoyScramKeyGenerator.newSecret();
     private static final String PAIR = "pair\0";
     private static final int IPV6_PREFIX_BYTES = 8;
 

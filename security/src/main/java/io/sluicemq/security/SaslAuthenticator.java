@@ -26,7 +26,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Authenticates {@link UserSnapshot users} with SCRAM (RFC 5802, RFC 7677), PLAIN (RFC 4616), AMQPLAIN or EXTERNAL (RFC 4422),
+ * Authenticates {@link UserAccountsSnapshot users} with SCRAM (RFC 5802, RFC 7677), PLAIN (RFC 4616), AMQPLAIN or EXTERNAL (RFC 4422),
  * and optionally loopback peers with ANONYMOUS (RFC 4505). Slow password hashing runs on the {@link PasswordHashExecutor}. May be
  * called from any event loop.
  *
@@ -53,7 +53,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     private static final UserPrincipal ANONYMOUS_USER =
             new UserPrincipal("anonymous", true, new SnapshotRef<>(UserAccess.ALL));
 
-    private final SnapshotRef<UserSnapshot> users;
+    private final SnapshotRef<UserAccountsSnapshot> users;
     private final boolean anonymousAllowed;
     private final PasswordHashExecutor hashExecutor;
     private final LogRateLimiter refusalLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(1));
@@ -68,11 +68,11 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
      * @param anonymousAllowed whether ANONYMOUS is offered to loopback peers
      * @param failuresPerMinute the failure rate above which logins from an address are rejected
      */
-    public SaslAuthenticator(SnapshotRef<UserSnapshot> users, boolean anonymousAllowed, int failuresPerMinute) {
+    public SaslAuthenticator(SnapshotRef<UserAccountsSnapshot> users, boolean anonymousAllowed, int failuresPerMinute) {
         this(users, anonymousAllowed, failuresPerMinute, new PasswordHashExecutor());
     }
 
-    SaslAuthenticator(SnapshotRef<UserSnapshot> users, boolean anonymousAllowed, int failuresPerMinute,
+    SaslAuthenticator(SnapshotRef<UserAccountsSnapshot> users, boolean anonymousAllowed, int failuresPerMinute,
             PasswordHashExecutor hashExecutor) {
         this.users = users;
         this.anonymousAllowed = anonymousAllowed;
@@ -172,7 +172,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
     private CompletableFuture<Optional<User>> verify(String name, byte[] password, Peer peer, long nowNanos) {
         try {
-            UserSnapshot all = users.get();
+            UserAccountsSnapshot all = users.get();
             AuthenticationResult result = all.authenticate(new Credentials(name, password, 0, password.length), peer);
             if (result instanceof AuthenticationResult.Immediate) {
                 throttle.onSuccess(peer, name);

@@ -15,11 +15,11 @@ import javax.security.auth.x500.X500Principal;
  */
 final class SaslExternalMechanism implements SaslMechanism {
 
-    private final SnapshotRef<UserSnapshot> users;
+    private final SnapshotRef<UserAccountsSnapshot> users;
     private final Peer peer;
 
     /** The peer must have a certificate. */
-    SaslExternalMechanism(SnapshotRef<UserSnapshot> users, Peer peer) {
+    SaslExternalMechanism(SnapshotRef<UserAccountsSnapshot> users, Peer peer) {
         this.users = users;
         this.peer = peer;
     }

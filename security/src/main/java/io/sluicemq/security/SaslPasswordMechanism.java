@@ -11,11 +11,11 @@ import java.util.function.Function;
 final class SaslPasswordMechanism implements SaslMechanism {
 
     private final Function<byte[], Credentials> reader;
-    private final SnapshotRef<UserSnapshot> users;
+    private final SnapshotRef<UserAccountsSnapshot> users;
     private final Peer peer;
     private boolean challenged;
 
-    SaslPasswordMechanism(Function<byte[], Credentials> reader, SnapshotRef<UserSnapshot> users, Peer peer) {
+    SaslPasswordMechanism(Function<byte[], Credentials> reader, SnapshotRef<UserAccountsSnapshot> users, Peer peer) {
         this.reader = reader;
         this.users = users;
         this.peer = peer;

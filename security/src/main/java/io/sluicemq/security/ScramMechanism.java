@@ -16,7 +16,7 @@ final class ScramMechanism implements SaslMechanism {
     private static final int NONCE_BYTES = 24;
 
     private final ScramHash hash;
-    private final SnapshotRef<UserSnapshot> users;
+    private final SnapshotRef<UserAccountsSnapshot> users;
     private final Peer peer;
     private boolean challenged;
 
@@ -28,7 +28,7 @@ final class ScramMechanism implements SaslMechanism {
     private String nonce;
     private String serverFirst;
 
-    ScramMechanism(ScramHash hash, SnapshotRef<UserSnapshot> users, Peer peer) {
+    ScramMechanism(ScramHash hash, SnapshotRef<UserAccountsSnapshot> users, Peer peer) {
         this.hash = hash;
         this.users = users;
         this.peer = peer;
@@ -52,7 +52,7 @@ final class ScramMechanism implements SaslMechanism {
         if (name == null) {
             throw new AuthenticationException(message.name(), "user name contains prohibited characters");
         }
-        UserSnapshot all = users.get();
+        UserAccountsSnapshot all = users.get();
         User named = all.findPrepared(name);
         ScramKeys known = named == null ? null : named.scramKeys(hash);
         user = known == null ? null : named;

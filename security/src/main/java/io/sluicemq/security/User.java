@@ -80,7 +80,7 @@ public final class User {
                 UserLimits.NONE);
     }
 
-    /** Returns a copy with new limits, which are enforced after {@link UserSnapshot#apply}. */
+    /** Returns a copy with new limits, which are enforced after {@link UserAccountsSnapshot#apply}. */
     public User withLimits(UserLimits newLimits) {
         return new User(name, password, stored, role, loopbackOnly, access, accessRef, quotas, newLimits);
     }

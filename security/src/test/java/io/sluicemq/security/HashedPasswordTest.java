@@ -35,8 +35,8 @@ class HashedPasswordTest {
 
     private final Queue<Runnable> slow = new ArrayDeque<>();
     private boolean full;
-    private final SnapshotRef<UserSnapshot> users =
-            new SnapshotRef<>(UserSnapshot.of(List.of(ann("pencil", UserAccess.ALL)), secret()));
+    private final SnapshotRef<UserAccountsSnapshot> users =
+            new SnapshotRef<>(UserAccountsSnapshot.of(List.of(ann("pencil", UserAccess.ALL)), secret()));
     private final SaslAuthenticator authenticator =
             new SaslAuthenticator(users, false, NO_THROTTLING, new PasswordHashExecutor(task -> {
                 if (full) {
@@ -130,12 +130,12 @@ class HashedPasswordTest {
     void shouldInvalidateCacheOnlyOnPasswordChange() {
         plain("ann", "pencil");
         hash();
-        succeed(UserSnapshot.of(List.of(User.stored("ann", HashedPassword.parse(
+        succeed(UserAccountsSnapshot.of(List.of(User.stored("ann", HashedPassword.parse(
                 users.get().find("ann").storedPassword().sha256(), users.get().find("ann").storedPassword().sha512()),
                 Optional.empty(), false, UserAccess.NONE)), secret()));
         assertThat(plain("ann", "pencil").principal().canAccess("/")).isFalse();
         assertThat(slow).isEmpty();
-        succeed(UserSnapshot.of(List.of(ann("pencil", UserAccess.ALL)), secret()));
+        succeed(UserAccountsSnapshot.of(List.of(ann("pencil", UserAccess.ALL)), secret()));
         assertThat(plain("ann", "pencil").isOpen()).isTrue();
     }
 
@@ -144,18 +144,18 @@ class HashedPasswordTest {
         Outcome login = plain("ann", "pencil");
         hash();
         UserPrincipal ann = login.principal();
-        succeed(UserSnapshot.of(List.of(ann("other", UserAccess.allIn(Set.of("shop")))), secret()));
+        succeed(UserAccountsSnapshot.of(List.of(ann("other", UserAccess.allIn(Set.of("shop")))), secret()));
         assertThat(ann.canAccess("/")).isFalse();
         assertThat(ann.canAccess("shop")).isTrue();
-        succeed(UserSnapshot.of(List.of(), secret()));
+        succeed(UserAccountsSnapshot.of(List.of(), secret()));
         assertThat(ann.canAccess("shop")).isFalse();
-        succeed(UserSnapshot.of(List.of(ann("pencil", UserAccess.ALL)), secret()));
+        succeed(UserAccountsSnapshot.of(List.of(ann("pencil", UserAccess.ALL)), secret()));
         assertThat(ann.canAccess("/")).as("somebody else of that name").isFalse();
     }
 
-    private void succeed(UserSnapshot next) {
-        UserSnapshot before = users.get();
-        UserSnapshot all = next.inheritingFrom(before);
+    private void succeed(UserAccountsSnapshot next) {
+        UserAccountsSnapshot before = users.get();
+        UserAccountsSnapshot all = next.inheritingFrom(before);
         users.publish(all);
         all.apply(before);
     }

@@ -41,7 +41,7 @@ class SaslAuthenticatorTest {
     private static final Peer REMOTE = new Peer("192.0.2.7:50123", false);
 
     private final ManualLoop loop = ManualLoop.single();
-    private final SnapshotRef<UserSnapshot> users = new SnapshotRef<>(UserSnapshot.of(List.of(
+    private final SnapshotRef<UserAccountsSnapshot> users = new SnapshotRef<>(UserAccountsSnapshot.of(List.of(
             new User("guest", "guest", Optional.empty(), true, UserAccess.ALL),
             new User("jürgen", "pässword", Optional.empty(), false, UserAccess.allIn(Set.of("/", "shop"))))));
     private final SaslAuthenticator authenticator = new SaslAuthenticator(users, false, NO_THROTTLING);
@@ -126,7 +126,7 @@ class SaslAuthenticatorTest {
             @ForAll @NotEmpty @CharRange(from = 1, to = '\ud7ff') String password) {
         var own = new SaslAuthenticator(
                 new SnapshotRef<>(
-                        UserSnapshot.of(List.of(new User(name, password, Optional.empty(), false, UserAccess.ALL)))),
+                        UserAccountsSnapshot.of(List.of(new User(name, password, Optional.empty(), false, UserAccess.ALL)))),
                 false, NO_THROTTLING);
         assertThat(login(own, "PLAIN", plain("", name, password), REMOTE).principal.name()).isEqualTo(name);
         assertThat(login(own, "AMQPLAIN", table("LOGIN", name, "PASSWORD", password), REMOTE).principal.name())
@@ -153,7 +153,7 @@ class SaslAuthenticatorTest {
     @Test
     void shouldAcceptMultiKilobytePassword() {
         String token = "t".repeat(6 << 10);
-        users.publish(UserSnapshot.of(List.of(new User("service", token, Optional.empty(), false, UserAccess.ALL))));
+        users.publish(UserAccountsSnapshot.of(List.of(new User("service", token, Optional.empty(), false, UserAccess.ALL))));
         assertThat(login("PLAIN", plain("", "service", token), REMOTE).principal.name())
                 .isEqualTo("service");
         assertThat(login("AMQPLAIN", table("LOGIN", "service", "PASSWORD", token), REMOTE).principal.name())
@@ -313,7 +313,7 @@ class SaslAuthenticatorTest {
 
     @Test
     void shouldUseCurrentUserSnapshot() {
-        users.publish(UserSnapshot.of(List.of(new User("new", "one", Optional.empty(), false, UserAccess.ALL))));
+        users.publish(UserAccountsSnapshot.of(List.of(new User("new", "one", Optional.empty(), false, UserAccess.ALL))));
         assertThat(login("PLAIN", plain("", "new", "one"), REMOTE).principal).isNotNull();
         assertRefused(login("PLAIN", plain("", "guest", "guest"), LOCAL), "unknown user");
     }
@@ -333,7 +333,7 @@ class SaslAuthenticatorTest {
     @Test
     void shouldReturnCurrentAccessOnSecretUpdate() {
         users.publish(
-                UserSnapshot.of(
+                UserAccountsSnapshot.of(
                         List.of(new User("jürgen", "new", Optional.empty(), false, UserAccess.allIn(Set.of("/"))))));
         UserPrincipal before = UserPrincipal.named("jürgen", UserAccess.allIn(Set.of("/", "shop")));
         assertThat(renewal(before, "new", REMOTE).principal.canAccess("shop")).isFalse();
@@ -405,7 +405,7 @@ class SaslAuthenticatorTest {
         var user = new User("name", "secret-word", Optional.empty(), false, UserAccess.ALL);
         var told = new ArrayList<String>();
         told.add(user.toString());
-        told.add(UserSnapshot.of(List.of(user)).toString());
+        told.add(UserAccountsSnapshot.of(List.of(user)).toString());
         told.add(user.password().toString());
         told.add(SaslPlainResponseParser.read(plain("", "name", "secret-word")).toString());
         login("PLAIN", plain("", "name", "secret-word"), LOCAL);
@@ -426,7 +426,7 @@ class SaslAuthenticatorTest {
         assertThatThrownBy(() -> new User("name", "secret\0word", Optional.empty(), false, UserAccess.ALL))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageNotContaining("secret");
-        assertThatThrownBy(() -> UserSnapshot.of(List.of(new User("a", "x", Optional.empty(), false, UserAccess.ALL),
+        assertThatThrownBy(() -> UserAccountsSnapshot.of(List.of(new User("a", "x", Optional.empty(), false, UserAccess.ALL),
                 new User("a", "y", Optional.empty(), false, UserAccess.ALL))))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("'a'");
@@ -434,7 +434,7 @@ class SaslAuthenticatorTest {
 
     @Test
     void shouldHaveGuestByDefault() {
-        UserSnapshot only = UserSnapshot.guestOnly();
+        UserAccountsSnapshot only = UserAccountsSnapshot.guestOnly();
         assertThat(only.size()).isOne();
         assertThat(only.find("guest").isLoopbackOnly()).isTrue();
     }

@@ -38,7 +38,7 @@ class ScramTest {
     private static final String NONCE = "fyko+d2lbbFgONRv9qkxdawL";
 
     private final ManualLoop loop = ManualLoop.single();
-    private final SnapshotRef<UserSnapshot> users = new SnapshotRef<>(UserSnapshot.of(List.of(
+    private final SnapshotRef<UserAccountsSnapshot> users = new SnapshotRef<>(UserAccountsSnapshot.of(List.of(
             new User("user", "pencil", Optional.empty(), false, UserAccess.allIn(Set.of("/"))),
             new User("a,b=c", "x", Optional.empty(), false, UserAccess.ALL),
             new User("IX", "Ⅳ\u00ad", Optional.empty(), false, UserAccess.ALL),
@@ -108,7 +108,7 @@ class ScramTest {
         assertRefused(login("IX", "VI"), "wrong password");
         assertRefused(login("user\u0007", "pencil"), "user name contains prohibited characters");
         assertThatThrownBy(
-                () -> UserSnapshot.of(List.of(new User("IX", "x", Optional.empty(), false, UserAccess.ALL),
+                () -> UserAccountsSnapshot.of(List.of(new User("IX", "x", Optional.empty(), false, UserAccess.ALL),
                         new User("\u2168", "x", Optional.empty(), false, UserAccess.ALL))))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("SASLprep");
@@ -133,7 +133,7 @@ class ScramTest {
                 .isNotEqualTo(salt("SHA-256", "user"));
         assertThat(salt("SHA-256", "nobody")).isNotEqualTo(salt("SHA-512", "nobody"));
         String before = salt("SHA-256", "user");
-        users.publish(UserSnapshot.of(List.of(new User("nobody", "now", Optional.empty(), false, UserAccess.ALL))));
+        users.publish(UserAccountsSnapshot.of(List.of(new User("nobody", "now", Optional.empty(), false, UserAccess.ALL))));
         assertThat(salt("SHA-256", "user")).isEqualTo(before);
         assertThat(login("nobody", "now").principal.name()).isEqualTo("nobody");
     }

@@ -7,16 +7,16 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
-import io.sluicemq.broker.recovery.BrokerStore;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.management.AdminSocket;
-import io.sluicemq.management.console.ConsoleRoutes;
+import io.sluicemq.management.console.ConsoleHttpRoutes;
 import io.sluicemq.management.http.AdminSocketHandler;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.HttpOptions;
 import io.sluicemq.management.http.HttpRoute;
 import io.sluicemq.management.http.HttpServer;
-import io.sluicemq.management.metrics.HealthRoutes;
-import io.sluicemq.management.metrics.MetricsRoutes;
+import io.sluicemq.management.metrics.HealthHttpRoutes;
+import io.sluicemq.management.metrics.MetricsHttpRoutes;
 import io.sluicemq.server.config.HttpConfig;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.ListenerConfig;
@@ -71,13 +71,13 @@ final class BrokerRuntime {
     private static final Duration LIVENESS_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(30);
 
-    private final ConfigSource.LoadedConfig started;
+    private final ReloadableConfig.LoadedConfig started;
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final CompletableFuture<String> failure = new CompletableFuture<>();
     private final Map<String, TcpListener> listeners = new LinkedHashMap<>();
     /** Null for an in-memory broker, as are the next two fields. */
     private DataDirectory data;
-    private BrokerStore store;
+    private RecoveredBrokerState store;
     private AdminSocket admin;
     private NettyLoopGroup loops;
     private BrokerEngine engine;
@@ -85,14 +85,14 @@ final class BrokerRuntime {
     private ConfigReloader reloader;
     /** Null if HTTP is disabled, as is the next field. */
     private HttpServer http;
-    private MetricsRoutes metrics;
+    private MetricsHttpRoutes metrics;
     private volatile boolean stopped;
 
-    private BrokerRuntime(ConfigSource.LoadedConfig started) {
+    private BrokerRuntime(ReloadableConfig.LoadedConfig started) {
         this.started = started;
     }
 
-    static BrokerRuntime start(ConfigSource.LoadedConfig loaded) {
+    static BrokerRuntime start(ReloadableConfig.LoadedConfig loaded) {
         BrokerRuntime runtime = new BrokerRuntime(loaded);
         try {
             runtime.open(loaded.config());
@@ -124,7 +124,7 @@ final class BrokerRuntime {
         List<Runnable> usersChanged = new CopyOnWriteArrayList<>(List.of(engine::accessChanged));
         users = new UserRegistry(config, started.stored(), started.users(), () -> usersChanged.forEach(Runnable::run));
         reloader = new ConfigReloader(this, started);
-        CountingAuthenticator authenticator = new CountingAuthenticator(users.authenticator());
+        FailureCountingAuthenticator authenticator = new FailureCountingAuthenticator(users.authenticator());
         List<Protocol> protocols = ProtocolFactory.of(engine, authenticator, config);
         for (ListenerConfig listener : config.listeners()) {
             listeners.put(listener.name(), openListener(listener, protocols, config.limits()));
@@ -176,13 +176,13 @@ final class BrokerRuntime {
         options = options.withLimits(config.maxConnections(), options.maxRequests(), config.maxRequestSize())
                 .withTimeouts(config.requestTimeout(), options.responseTimeout())
                 .withTls(started.httpTls() == null ? null : toHttpTls(started.httpTls()));
-        metrics = new MetricsRoutes(operations, server, config.metrics());
+        metrics = new MetricsHttpRoutes(operations, server, config.metrics());
         Duration timeout = options.responseTimeout();
         try {
             http = HttpServer.open(options, () -> {
                 List<HttpRoute> routes = new ArrayList<>(metrics.routes());
-                routes.addAll(new HealthRoutes(operations, server, LIVENESS_TIMEOUT).routes());
-                routes.addAll(ConsoleRoutes.routes());
+                routes.addAll(new HealthHttpRoutes(operations, server, LIVENESS_TIMEOUT).routes());
+                routes.addAll(ConsoleHttpRoutes.routes());
                 return new HttpApi(operations, server, routes, timeout);
             });
         } catch (IOException e) {
@@ -377,7 +377,7 @@ final class BrokerRuntime {
     }
 
     /** Closes the journal on a separate thread, because closing can block on the disk indefinitely. */
-    private static CompletableFuture<?> closeAsync(BrokerStore store) {
+    private static CompletableFuture<?> closeAsync(RecoveredBrokerState store) {
         CompletableFuture<Void> closed = new CompletableFuture<>();
         Thread.ofPlatform().daemon().name("sluicemq-journal-close").start(() -> {
             try {

@@ -49,7 +49,7 @@ public final class ConfigInspector {
     }
 
     private interface ConfigAction {
-        void accept(ConfigSource.LoadedConfig loaded);
+        void accept(ReloadableConfig.LoadedConfig loaded);
     }
 
     private static int read(ServeOptions options, PrintWriter err, ConfigAction action) {

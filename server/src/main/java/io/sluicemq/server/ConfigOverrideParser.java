@@ -21,7 +21,7 @@ final class ConfigOverrideParser {
 
     private ConfigOverrideParser() {}
 
-    static ConfigSource.ConfigOverride environment(Map<String, String> variables) {
+    static ReloadableConfig.ConfigOverride environment(Map<String, String> variables) {
         Map<String, String> own = new TreeMap<>(variables);
         own.keySet().removeIf(name -> !name.startsWith(PREFIX));
         return (settings, problems) -> own.forEach(
@@ -30,7 +30,7 @@ final class ConfigOverrideParser {
     }
 
     /** Parses assignments such as {@code limits.heartbeat=30s}, given with the command-line {@code option}. */
-    static ConfigSource.ConfigOverride commandLine(String option, List<String> assignments) {
+    static ReloadableConfig.ConfigOverride commandLine(String option, List<String> assignments) {
         List<String> all = List.copyOf(assignments);
         return (settings, problems) -> all.forEach(assignment -> set(option, assignment, settings, problems));
     }

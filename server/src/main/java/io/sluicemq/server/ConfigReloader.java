@@ -5,7 +5,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
-import io.sluicemq.broker.flow.AddressSettings;
+import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.server.config.ConfigDiff;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.HttpConfigKeys;
@@ -30,16 +30,16 @@ final class ConfigReloader {
     private static final String HTTP_TLS = HttpConfigKeys.HTTP.key() + "." + HttpConfigKeys.HTTP_TLS.key();
 
     private final BrokerRuntime runtime;
-    private final ConfigSource.LoadedConfig started;
+    private final ReloadableConfig.LoadedConfig started;
     private final RuntimeAddressOverrides overrides = new RuntimeAddressOverrides();
     private final VirtualHostLimitRegistry hostLimits;
     /** The most recently loaded configuration. */
-    private ConfigSource.LoadedConfig current;
+    private ReloadableConfig.LoadedConfig current;
     /** Null for plain HTTP. */
     private TlsServerContext httpTls;
     private AddressSettings addressSettings;
 
-    ConfigReloader(BrokerRuntime runtime, ConfigSource.LoadedConfig loaded) {
+    ConfigReloader(BrokerRuntime runtime, ReloadableConfig.LoadedConfig loaded) {
         this.runtime = runtime;
         this.started = loaded;
         this.current = loaded;
@@ -104,7 +104,7 @@ final class ConfigReloader {
         if (started.source().file() == null) {
             throw new IllegalStateException("this broker was started without a configuration file");
         }
-        ConfigSource.LoadedConfig next = started.source().read();
+        ReloadableConfig.LoadedConfig next = started.source().read();
         runtime.users().replace(next.config(), next.stored(), next.users(), actor);
         AddressSettings before = addressSettings;
         apply(next.config().addressSettings());
@@ -127,7 +127,7 @@ final class ConfigReloader {
     }
 
     /** Applies changed TLS files to new connections. No other listener setting is reloadable. */
-    private void reloadTls(ConfigSource.LoadedConfig next, List<String> applied, List<String> needRestart) {
+    private void reloadTls(ReloadableConfig.LoadedConfig next, List<String> applied, List<String> needRestart) {
         runtime.listeners().forEach((name, listener) -> {
             TlsServerContext read = next.tls().get(name);
             if (read != null && listener.tls() != null && !read.isEquivalentTo(listener.tls())) {
@@ -144,7 +144,7 @@ final class ConfigReloader {
             httpTls = ofHttp;
             applied.add(HTTP_TLS);
             LogEvent.CERTIFICATE_RENEWED.log(LOG, "Reloaded TLS files of HTTP: {}", ofHttp);
-            warnIfExpiring(ConfigSource.HTTP, ofHttp);
+            warnIfExpiring(ReloadableConfig.HTTP, ofHttp);
         }
         if ((started.httpTls() == null) == (ofHttp == null)) {
             needRestart.removeIf(key -> key.startsWith(HTTP_TLS + "."));
@@ -164,7 +164,7 @@ final class ConfigReloader {
         if (tls.validUntil().isBefore(Instant.now().plus(EXPIRY_WARNING_PERIOD))) {
             LogEvent.CERTIFICATE_EXPIRING.log(LOG,
                     "TLS certificate of {} expires soon or has expired: {}; renew it and run 'sluicemq reload'",
-                    listener.equals(ConfigSource.HTTP) ? "HTTP" : "listener " + listener, tls);
+                    listener.equals(ReloadableConfig.HTTP) ? "HTTP" : "listener " + listener, tls);
         }
     }
 }

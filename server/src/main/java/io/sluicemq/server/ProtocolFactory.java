@@ -7,7 +7,7 @@ import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.MessageFormat;
 import io.sluicemq.api.Protocol;
 import io.sluicemq.api.admin.AdminPublishRequest;
-import io.sluicemq.protocol.amqp091.Amqp091Format;
+import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp091.Amqp091Options;
 import io.sluicemq.protocol.amqp091.Amqp091Protocol;
 import io.sluicemq.protocol.amqp10.Amqp10Options;
@@ -29,7 +29,7 @@ final class ProtocolFactory {
 
     /** The message formats that the journal may contain. */
     static List<MessageFormat> formats() {
-        return List.of(Amqp091Format.INSTANCE, Amqp10MessageFormat.INSTANCE);
+        return List.of(Amqp091MessageFormat.INSTANCE, Amqp10MessageFormat.INSTANCE);
     }
 
     /** Returns all protocols. The first is offered to a peer that sends an unknown protocol header. */
@@ -41,7 +41,7 @@ final class ProtocolFactory {
 
     /** Converts a message published through the admin API to AMQP 0-9-1. */
     static Message toMessage(AdminPublishRequest publication) {
-        return Amqp091Format.message(publication);
+        return Amqp091MessageFormat.message(publication);
     }
 
     private static Amqp091Options amqp091(LimitsConfig limits) {

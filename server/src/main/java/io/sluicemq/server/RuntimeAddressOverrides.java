@@ -4,7 +4,7 @@ import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.InvalidOptionValueException;
-import io.sluicemq.broker.flow.AddressSettings;
+import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.server.config.AddressConfigKeys;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.ConfigKeyPath;

@@ -6,7 +6,7 @@ import io.sluicemq.api.admin.ServerMetricsSnapshot.JournalMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ReadDelayMetrics;
 import io.sluicemq.base.TaskFailureHandler;
-import io.sluicemq.broker.recovery.BrokerStore;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.Journal.SegmentUsage;
 import io.sluicemq.transport.ListenerCounters;
@@ -31,15 +31,15 @@ final class ServerMetricsCollector {
     private final NettyLoopGroup loops;
     private final TaskFailureHandler failures;
     private final Map<String, TcpListener> listeners;
-    private final CountingAuthenticator logins;
+    private final FailureCountingAuthenticator logins;
     /** Null for an in-memory broker, as is the directory. */
-    private final BrokerStore store;
+    private final RecoveredBrokerState store;
     private final Path dir;
 
     ServerMetricsCollector(
             NettyLoopGroup loops, TaskFailureHandler failures, Map<String, TcpListener> listeners,
-            CountingAuthenticator logins,
-            BrokerStore store, Path dir) {
+            FailureCountingAuthenticator logins,
+            RecoveredBrokerState store, Path dir) {
         this.loops = loops;
         this.failures = failures;
         this.listeners = listeners;

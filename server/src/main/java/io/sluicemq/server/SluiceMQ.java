@@ -3,7 +3,7 @@ package io.sluicemq.server;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.base.option.HostPort;
-import io.sluicemq.broker.flow.AddressState;
+import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.ListenerConfigKeys;
@@ -44,7 +44,7 @@ public final class SluiceMQ implements AutoCloseable {
         return new SluiceMQBuilder();
     }
 
-    static SluiceMQ start(ConfigSource.LoadedConfig loaded) {
+    static SluiceMQ start(ReloadableConfig.LoadedConfig loaded) {
         return new SluiceMQ(BrokerRuntime.start(loaded));
     }
 

@@ -36,7 +36,7 @@ public final class SluiceMQBuilder {
 
     private final ConfigLocation location;
     private final String prefix;
-    private final List<ConfigSource.ConfigOverride> overrides = new ArrayList<>();
+    private final List<ReloadableConfig.ConfigOverride> overrides = new ArrayList<>();
     private Path file;
 
     SluiceMQBuilder() {
@@ -230,7 +230,7 @@ public final class SluiceMQBuilder {
         }
     }
 
-    SluiceMQBuilder override(ConfigSource.ConfigOverride override) {
+    SluiceMQBuilder override(ReloadableConfig.ConfigOverride override) {
         overrides.add(override);
         return this;
     }
@@ -263,8 +263,8 @@ public final class SluiceMQBuilder {
         return source().read().config();
     }
 
-    ConfigSource source() {
-        return new ConfigSource(file, location, overrides);
+    ReloadableConfig source() {
+        return new ReloadableConfig(file, location, overrides);
     }
 
     private <T> SluiceMQBuilder set(String label, SectionLocator target, Option<T> option, T value) {

@@ -60,7 +60,7 @@ public final class StandaloneServer {
         ServerConfig config;
         SluiceMQ broker;
         try {
-            ConfigSource.LoadedConfig loaded = source(options).read();
+            ReloadableConfig.LoadedConfig loaded = source(options).read();
             config = loaded.config();
             broker = SluiceMQ.start(loaded);
         } catch (ConfigException e) {
@@ -86,7 +86,7 @@ public final class StandaloneServer {
     /** The source reported for options such as {@code --port}, so that their errors start with the command name. */
     static final ConfigLocation OPTIONS = ConfigLocation.of("sluicemq");
 
-    static ConfigSource source(ServeOptions options) {
+    static ReloadableConfig source(ServeOptions options) {
         SluiceMQBuilder builder = new SluiceMQBuilder(OPTIONS, "--");
         if (options.config() != null) {
             builder.config(options.config());

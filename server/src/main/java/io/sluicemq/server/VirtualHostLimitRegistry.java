@@ -7,7 +7,7 @@ import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.config.VirtualHostQuotas;
 import io.sluicemq.broker.engine.BrokerEngine;
-import io.sluicemq.broker.flow.AddressLimits;
+import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.VhostConfigKeys;
 import java.util.ArrayList;

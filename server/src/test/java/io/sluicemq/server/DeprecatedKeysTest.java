@@ -126,7 +126,7 @@ class DeprecatedKeysTest {
         return apply(ConfigOverrideParser.commandLine("--set", List.of(assignments)));
     }
 
-    private Map<String, String> apply(ConfigSource.ConfigOverride override) {
+    private Map<String, String> apply(ReloadableConfig.ConfigOverride override) {
         ConfigValues values = read("");
         override.apply(values, problems);
         return SettingsFlattener.flatten(values);

@@ -16,7 +16,7 @@ import java.util.concurrent.atomic.AtomicLong;
  *
  * <p>Invariant: a file with a checkpoint's final name is complete, and the journal is synced up to its position.
  */
-final class CheckpointWriter implements WorkerScheduler.Step {
+final class CheckpointWriter implements JournalWorkerScheduler.Step {
 
     /** The older checkpoint is the fallback if the latest is corrupt. */
     static final int MAX_RETAINED = 2;
@@ -40,7 +40,7 @@ final class CheckpointWriter implements WorkerScheduler.Step {
     private long chunks;
     private long chunkBytes;
     private IOException failure;
-    private WorkerScheduler.Worker worker;
+    private JournalWorkerScheduler.Worker worker;
 
     private record RetainedCheckpoint(String name, long replayFrom) {}
 
@@ -54,7 +54,7 @@ final class CheckpointWriter implements WorkerScheduler.Step {
         updateReplayStart();
     }
 
-    void setWorker(WorkerScheduler.Worker runner) {
+    void setWorker(JournalWorkerScheduler.Worker runner) {
         worker = runner;
     }
 
@@ -100,7 +100,7 @@ final class CheckpointWriter implements WorkerScheduler.Step {
     public long run() {
         Checkpoint.Task task = tasks.peek();
         if (task == null) {
-            return closing ? terminate() : WorkerScheduler.UNTIL_WOKEN;
+            return closing ? terminate() : JournalWorkerScheduler.UNTIL_WOKEN;
         }
         Checkpoint checkpoint = current;
         switch (task) {
@@ -113,7 +113,7 @@ final class CheckpointWriter implements WorkerScheduler.Step {
                 if (failure == null && !journal.state().isFinal() && journal.synced() < checkpoint.syncPosition) {
                     // Chunks may reflect records after the checkpoint position; those must be synced first.
                     journal.requestSync(checkpoint.syncPosition);
-                    return WorkerScheduler.UNTIL_WOKEN;
+                    return JournalWorkerScheduler.UNTIL_WOKEN;
                 }
                 tasks.poll();
                 attempt(() -> finish(checkpoint));
@@ -253,6 +253,6 @@ final class CheckpointWriter implements WorkerScheduler.Step {
         if (file != null) {
             reset();
         }
-        return WorkerScheduler.TERMINATED;
+        return JournalWorkerScheduler.TERMINATED;
     }
 }

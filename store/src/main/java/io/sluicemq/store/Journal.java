@@ -41,11 +41,11 @@ public final class Journal {
 
     private final JournalOptions options;
     private final Disk disk;
-    private final WorkerScheduler workers;
+    private final JournalWorkerScheduler workers;
     private final UUID id;
     private final long journalId;
     private final RecoveryReport report;
-    private final SegmentIndex segments;
+    private final ActiveSegmentList segments;
     private final JournalTail tail;
     private final JournalWriter writer;
     private final CheckpointWriter checkpointer;
@@ -56,23 +56,23 @@ public final class Journal {
     private volatile long durable;
     private JournalCompactor compactor;
     /** This field and the next two are confined to the housekeeping thread. */
-    private boolean fullIsLogged;
-    private int fullNotLogged;
+    private boolean fullLogged;
+    private int suppressedFullLogs;
     private long nextFullLineNanos;
     private SegmentHousekeeper housekeeper;
-    private volatile WorkerScheduler.Worker writerWorker;
-    private volatile WorkerScheduler.Worker housekeeperWorker;
-    private volatile WorkerScheduler.Worker checkpointWorker;
-    private final List<WorkerScheduler.Worker> readerWorkers = new ArrayList<>();
+    private volatile JournalWorkerScheduler.Worker writerWorker;
+    private volatile JournalWorkerScheduler.Worker housekeeperWorker;
+    private volatile JournalWorkerScheduler.Worker checkpointWorker;
+    private final List<JournalWorkerScheduler.Worker> readerWorkers = new ArrayList<>();
 
-    private Journal(Disk disk, JournalOptions options, WorkerScheduler workers, JournalRecovery recovery) {
+    private Journal(Disk disk, JournalOptions options, JournalWorkerScheduler workers, JournalRecovery recovery) {
         this.disk = disk;
         this.options = options;
         this.workers = workers;
         this.id = recovery.journalId();
         this.journalId = SegmentHeader.maskOf(id);
         this.report = recovery.report();
-        this.segments = new SegmentIndex(recovery.segments());
+        this.segments = new ActiveSegmentList(recovery.segments());
         this.tail = new JournalTail(options, segments, recovery.last(), recovery.end());
         this.tail.setListeners(this::signalCapacity, this::wakeHousekeeper);
         if (recovery.spare() != null) {
@@ -93,13 +93,13 @@ public final class Journal {
      * @throws CorruptJournalException if synced data is missing or corrupt
      * @throws UnsupportedJournalFormatException if the directory holds foreign files or an unsupported format
      */
-    public static Journal open(Disk disk, JournalOptions options, WorkerScheduler workers, JournalReplayVisitor visitor)
+    public static Journal open(Disk disk, JournalOptions options, JournalWorkerScheduler workers, JournalReplayVisitor visitor)
             throws IOException {
         return open(disk, options, workers, visitor, UUID.randomUUID());
     }
 
     /** Opens the journal, using the given ID if it has to be created. */
-    public static Journal open(Disk disk, JournalOptions options, WorkerScheduler workers, JournalReplayVisitor visitor,
+    public static Journal open(Disk disk, JournalOptions options, JournalWorkerScheduler workers, JournalReplayVisitor visitor,
             UUID newId)
             throws IOException {
         JournalRecovery recovery = new JournalRecovery(disk, visitor);
@@ -150,7 +150,7 @@ public final class Journal {
         housekeeper = new SegmentHousekeeper(this, disk, segments, tail, options, workers, checkpointer, compactor,
                 () -> readers.forEach(JournalReader::wake));
         for (int i = 0; i < readers.size(); i++) {
-            WorkerScheduler.Worker worker = workers.start("journal-reader-" + i, readers.get(i));
+            JournalWorkerScheduler.Worker worker = workers.start("journal-reader-" + i, readers.get(i));
             readers.get(i).setWorker(worker);
             readerWorkers.add(worker);
         }
@@ -179,7 +179,7 @@ public final class Journal {
         stop(writerWorker);
     }
 
-    private static void stop(WorkerScheduler.Worker worker) {
+    private static void stop(JournalWorkerScheduler.Worker worker) {
         worker.wake();
         worker.awaitTermination();
     }
@@ -330,14 +330,14 @@ public final class Journal {
     }
 
     void wakeWriter() {
-        WorkerScheduler.Worker worker = writerWorker;
+        JournalWorkerScheduler.Worker worker = writerWorker;
         if (worker != null) {
             worker.wake();
         }
     }
 
     void wakeHousekeeper() {
-        WorkerScheduler.Worker worker = housekeeperWorker;
+        JournalWorkerScheduler.Worker worker = housekeeperWorker;
         if (worker != null) {
             worker.wake();
         }
@@ -381,7 +381,7 @@ public final class Journal {
             return false;
         }
         if (isFull == (reason != null)) {
-            return isFull && !fullIsLogged && !logFull(now.reason());
+            return isFull && !fullLogged && !logFull(now.reason());
         }
         JournalState next = reason == null ? JournalState.OPEN : new JournalState(JournalState.Kind.FULL, reason);
         if (!state.compareAndSet(now, next)) {
@@ -390,14 +390,14 @@ public final class Journal {
         boolean logPending = false;
         if (reason != null) {
             logPending = !logFull(reason);
-        } else if (fullIsLogged) {
+        } else if (fullLogged) {
             LogEvent.JOURNAL_WRITABLE.log(LOG, "Journal is accepting messages again; disk space is available");
         } else {
-            fullNotLogged++;
+            suppressedFullLogs++;
         }
         clients.forEach(client -> client.stateChanged(next));
         if (reason == null) {
-            fullIsLogged = false;
+            fullLogged = false;
             signalCapacity();
         }
         return logPending;
@@ -410,10 +410,10 @@ public final class Journal {
             return false;
         }
         nextFullLineNanos = now + FULL_LOG_INTERVAL_NANOS;
-        String more = fullNotLogged == 0 ? "" : " (" + fullNotLogged + " similar messages suppressed)";
+        String more = suppressedFullLogs == 0 ? "" : " (" + suppressedFullLogs + " similar messages suppressed)";
         LogEvent.JOURNAL_FULL.log(LOG, "Journal is full; not accepting messages: {}{}", reason, more);
-        fullNotLogged = 0;
-        fullIsLogged = true;
+        suppressedFullLogs = 0;
+        fullLogged = true;
         return true;
     }
 

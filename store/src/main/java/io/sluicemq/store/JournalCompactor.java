@@ -30,7 +30,7 @@ final class JournalCompactor {
 
     private final Journal journal;
     private final Disk disk;
-    private final SegmentIndex segments;
+    private final ActiveSegmentList segments;
     private final JournalTail tail;
     private final JournalOptions options;
     private final CompactionListener listener;
@@ -46,7 +46,7 @@ final class JournalCompactor {
     private SegmentScanner scanner;
     /** Whether the segment's last record has been read. */
     private boolean sealed;
-    private CompactionCandidates candidates;
+    private CompactionRecordBatch candidates;
     private int copied;
     private long[] from;
     private long[] to;
@@ -58,7 +58,7 @@ final class JournalCompactor {
     private long bytesCopied;
     private int batchBytes;
 
-    JournalCompactor(Journal journal, Disk disk, SegmentIndex segments, JournalTail tail, JournalOptions options,
+    JournalCompactor(Journal journal, Disk disk, ActiveSegmentList segments, JournalTail tail, JournalOptions options,
             CompactionListener listener, Runnable wake) {
         this.journal = journal;
         this.disk = disk;
@@ -89,7 +89,7 @@ final class JournalCompactor {
             }
             case AWAIT_CANDIDATES -> {
                 if (!candidates.isComplete()) {
-                    return WorkerScheduler.UNTIL_WOKEN;
+                    return JournalWorkerScheduler.UNTIL_WOKEN;
                 }
                 startCopying();
                 return 0;
@@ -100,7 +100,7 @@ final class JournalCompactor {
             case SYNC -> {
                 if (journal.synced() < copiesEnd) {
                     journal.requestSync(copiesEnd);
-                    return WorkerScheduler.UNTIL_WOKEN;
+                    return JournalWorkerScheduler.UNTIL_WOKEN;
                 }
                 moves = new RecordRelocations(from, to, payloadBytes, moveCount, wake);
                 phase = Phase.AWAIT_APPLIED;
@@ -109,7 +109,7 @@ final class JournalCompactor {
             }
             case AWAIT_APPLIED -> {
                 if (!moves.isApplied()) {
-                    return WorkerScheduler.UNTIL_WOKEN;
+                    return JournalWorkerScheduler.UNTIL_WOKEN;
                 }
                 unapplied = Long.MAX_VALUE;
                 moves = null;
@@ -126,7 +126,7 @@ final class JournalCompactor {
         }
         segment = sparsest(replayStart);
         if (segment == null) {
-            return WorkerScheduler.UNTIL_WOKEN;
+            return JournalWorkerScheduler.UNTIL_WOKEN;
         }
         file = disk.openReadOnly(segment.fileName());
         scanner = new SegmentScanner(file, segment, journal.journalId(), segment.firstRecord());
@@ -163,7 +163,7 @@ final class JournalCompactor {
         if (now < notBefore) {
             return notBefore - now;
         }
-        List<CompactionCandidates.Candidate> batch = new ArrayList<>();
+        List<CompactionRecordBatch.Candidate> batch = new ArrayList<>();
         int bytes = 0;
         SegmentScanner.ScanResult found = SegmentScanner.ScanResult.RECORD;
         while (bytes < BATCH_BYTES && batch.size() < BATCH_RECORDS) {
@@ -182,7 +182,7 @@ final class JournalCompactor {
         sealed = found == SegmentScanner.ScanResult.SEAL;
         notBefore = now + nanosFor(bytes) / SCAN_FACTOR;
         if (!batch.isEmpty()) {
-            candidates = new CompactionCandidates(batch, wake);
+            candidates = new CompactionRecordBatch(batch, wake);
             phase = Phase.AWAIT_CANDIDATES;
             listener.selectLive(candidates);
             return 0;
@@ -190,14 +190,14 @@ final class JournalCompactor {
         return sealed ? finishSegment(now) : 0;
     }
 
-    private void addCandidate(List<CompactionCandidates.Candidate> batch) {
+    private void addCandidate(List<CompactionRecordBatch.Candidate> batch) {
         int type = scanner.type();
         ByteBuffer payload = scanner.payload();
         if (type == JournalRecordFormat.MOVED) {
             RelocatedRecord moved = RelocatedRecord.decode(payload);
-            batch.add(new CompactionCandidates.Candidate(scanner.position(), moved.type(), copyOf(moved.payload())));
+            batch.add(new CompactionRecordBatch.Candidate(scanner.position(), moved.type(), copyOf(moved.payload())));
         } else if (type <= JournalRecordFormat.MAX_USER_TYPE) {
-            batch.add(new CompactionCandidates.Candidate(scanner.position(), type, copyOf(payload)));
+            batch.add(new CompactionRecordBatch.Candidate(scanner.position(), type, copyOf(payload)));
         }
     }
 
@@ -239,7 +239,7 @@ final class JournalCompactor {
             if (moveCount == 0) {
                 unapplied = tail.claimedEnd();
             }
-            CompactionCandidates.Candidate record = candidates.get(copied);
+            CompactionRecordBatch.Candidate record = candidates.get(copied);
             int length = JournalRecordFormat.MOVED_PREFIX_BYTES + record.payload().limit();
             int bytes = JournalRecordFormat.recordBytes(length);
             long position = journal.claim(bytes, claim, true);

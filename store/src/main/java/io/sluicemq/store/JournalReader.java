@@ -17,7 +17,7 @@ import java.util.zip.CRC32C;
  * Serves the reads of its assigned event loops in order, on a dedicated thread. The per-loop limits bound its request
  * queue. Nearby records are fetched together into {@code window}; scattered records are read individually.
  */
-final class JournalReader implements WorkerScheduler.Step {
+final class JournalReader implements JournalWorkerScheduler.Step {
 
     private static final int MAX_OPEN_FILES = 16;
 
@@ -27,20 +27,20 @@ final class JournalReader implements WorkerScheduler.Step {
 
     private final Journal journal;
     private final Disk disk;
-    private final SegmentIndex segments;
+    private final ActiveSegmentList segments;
     private final JournalOptions options;
     private final ConcurrentLinkedQueue<JournalReadRequest> requests = new ConcurrentLinkedQueue<>();
     private final Map<JournalSegment, DiskFile> files = new LinkedHashMap<>(16, 0.75f, true);
     private final CRC32C crc = new CRC32C();
     private final ByteBuffer window;
     private volatile boolean closing;
-    private WorkerScheduler.Worker worker;
+    private JournalWorkerScheduler.Worker worker;
     private JournalSegment windowSegment;
     private long windowStart;
     private int windowBytes;
     private int readAheadBytes;
 
-    JournalReader(Journal journal, Disk disk, SegmentIndex segments, JournalOptions options) {
+    JournalReader(Journal journal, Disk disk, ActiveSegmentList segments, JournalOptions options) {
         this.journal = journal;
         this.disk = disk;
         this.segments = segments;
@@ -48,7 +48,7 @@ final class JournalReader implements WorkerScheduler.Step {
         this.window = ByteBuffer.allocateDirect(options.readAheadBytes()).order(ByteOrder.LITTLE_ENDIAN);
     }
 
-    void setWorker(WorkerScheduler.Worker runner) {
+    void setWorker(JournalWorkerScheduler.Worker runner) {
         worker = runner;
     }
 
@@ -72,7 +72,7 @@ final class JournalReader implements WorkerScheduler.Step {
         JournalReadRequest request = requests.poll();
         if (request == null) {
             closeFiles(closing);
-            return closing ? WorkerScheduler.TERMINATED : WorkerScheduler.UNTIL_WOKEN;
+            return closing ? JournalWorkerScheduler.TERMINATED : JournalWorkerScheduler.UNTIL_WOKEN;
         }
         serve(request);
         request.send();

@@ -20,7 +20,7 @@ final class JournalTail {
 
     private final int bufferBytes;
     private final int maxBuffers;
-    private final SegmentIndex segments;
+    private final ActiveSegmentList segments;
     private final ConcurrentLinkedQueue<AppendBuffer> free = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean rotating = new AtomicBoolean();
     private final AtomicBoolean oversizedInUse = new AtomicBoolean();
@@ -33,7 +33,7 @@ final class JournalTail {
     private Runnable onSpareWanted;
 
     /** @param end position of the next record, in the last segment */
-    JournalTail(JournalOptions options, SegmentIndex segments, JournalSegment last, long end) {
+    JournalTail(JournalOptions options, ActiveSegmentList segments, JournalSegment last, long end) {
         this.bufferBytes = options.bufferBytes();
         this.maxBuffers = options.buffers();
         this.segments = segments;

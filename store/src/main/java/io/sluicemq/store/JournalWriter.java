@@ -20,7 +20,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * <p>Invariants: {@code synced <= written}, both at record boundaries; a segment is written only after all earlier
  * segments are sealed and synced.
  */
-final class JournalWriter implements WorkerScheduler.Step {
+final class JournalWriter implements JournalWorkerScheduler.Step {
 
     /** Idle time before a sync marker is written. */
     private static final long MARK_AFTER_NANOS = 20_000_000;
@@ -31,7 +31,7 @@ final class JournalWriter implements WorkerScheduler.Step {
     private final Journal journal;
     private final Disk disk;
     private final SyncMode mode;
-    private final WorkerScheduler workers;
+    private final JournalWorkerScheduler workers;
     private final JournalTail tail;
     private final long batchBytes;
     private final RecordReservation claim = new RecordReservation();
@@ -57,7 +57,7 @@ final class JournalWriter implements WorkerScheduler.Step {
     private final Histogram syncNanos = Histogram.ofLatencies();
     private final Histogram syncBytes = Histogram.ofSizes();
 
-    JournalWriter(Journal journal, Disk disk, JournalOptions options, WorkerScheduler workers, JournalTail tail,
+    JournalWriter(Journal journal, Disk disk, JournalOptions options, JournalWorkerScheduler workers, JournalTail tail,
             long recoveredEnd) {
         this.journal = journal;
         this.disk = disk;
@@ -97,13 +97,13 @@ final class JournalWriter implements WorkerScheduler.Step {
     @Override
     public long run() {
         if (journal.state().kind() == JournalState.Kind.FAILED) {
-            return closing ? terminate() : WorkerScheduler.UNTIL_WOKEN;
+            return closing ? terminate() : JournalWorkerScheduler.UNTIL_WOKEN;
         }
         try {
             return step();
         } catch (IOException | RuntimeException | Error e) {
             journal.fail("journal write failed: " + e, e);
-            return closing ? terminate() : WorkerScheduler.UNTIL_WOKEN;
+            return closing ? terminate() : JournalWorkerScheduler.UNTIL_WOKEN;
         }
     }
 
@@ -161,7 +161,7 @@ final class JournalWriter implements WorkerScheduler.Step {
         if (mode instanceof SyncMode.Interval(long millis) && written > synced && written > markEnd) {
             return Math.max(1, unsyncedSinceNanos + millis * 1_000_000 - now);
         }
-        return WorkerScheduler.UNTIL_WOKEN;
+        return JournalWorkerScheduler.UNTIL_WOKEN;
     }
 
     /** Records the synced position, so that recovery can tell later corruption from a torn tail. */
@@ -298,7 +298,7 @@ final class JournalWriter implements WorkerScheduler.Step {
             }
             file = null;
         }
-        return WorkerScheduler.TERMINATED;
+        return JournalWorkerScheduler.TERMINATED;
     }
 
     HistogramData syncNanos() {

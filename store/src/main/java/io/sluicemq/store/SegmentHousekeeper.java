@@ -14,7 +14,7 @@ import java.io.IOException;
  * maximum size. In the last case a regular spare is still allocated, so that acknowledgements and deletions can always
  * be written.
  */
-final class SegmentHousekeeper implements WorkerScheduler.Step {
+final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
 
     private static final long SPACE_CHECK_NANOS = 500_000_000;
     private static final long DELETE_RETRY_NANOS = 10_000_000_000L;
@@ -25,10 +25,10 @@ final class SegmentHousekeeper implements WorkerScheduler.Step {
 
     private final Journal journal;
     private final Disk disk;
-    private final SegmentIndex segments;
+    private final ActiveSegmentList segments;
     private final JournalTail tail;
     private final JournalOptions options;
-    private final WorkerScheduler workers;
+    private final JournalWorkerScheduler workers;
     private final CheckpointWriter checkpointer;
     private final JournalCompactor compactor;
     private final Runnable segmentDeleted;
@@ -49,10 +49,10 @@ final class SegmentHousekeeper implements WorkerScheduler.Step {
     SegmentHousekeeper(
             Journal journal,
             Disk disk,
-            SegmentIndex segments,
+            ActiveSegmentList segments,
             JournalTail tail,
             JournalOptions options,
-            WorkerScheduler workers,
+            JournalWorkerScheduler workers,
             CheckpointWriter checkpointer,
             JournalCompactor compactor,
             Runnable segmentDeleted) {
@@ -81,7 +81,7 @@ final class SegmentHousekeeper implements WorkerScheduler.Step {
             return terminate();
         }
         if (journal.state().isFinal()) {
-            return WorkerScheduler.UNTIL_WOKEN;
+            return JournalWorkerScheduler.UNTIL_WOKEN;
         }
         try {
             long now = workers.nanoTime();
@@ -90,13 +90,13 @@ final class SegmentHousekeeper implements WorkerScheduler.Step {
             return Math.min(Math.min(pause, deleteIdle(now)), compact(now));
         } catch (IOException | RuntimeException | Error e) {
             journal.fail("journal segment maintenance failed: " + e, e);
-            return WorkerScheduler.UNTIL_WOKEN;
+            return JournalWorkerScheduler.UNTIL_WOKEN;
         }
     }
 
     private long compact(long now) throws IOException {
         if (compactor == null) {
-            return WorkerScheduler.UNTIL_WOKEN;
+            return JournalWorkerScheduler.UNTIL_WOKEN;
         }
         try {
             return compactor.step(now, checkpointer.replayStart());
@@ -114,7 +114,7 @@ final class SegmentHousekeeper implements WorkerScheduler.Step {
             if (spare != null && spare.sizeBytes() >= wantedBytes) {
                 noSpareReason = null;
                 oversizedBytes = 0;
-                return WorkerScheduler.UNTIL_WOKEN;
+                return JournalWorkerScheduler.UNTIL_WOKEN;
             }
             if (now < spareNotBefore) {
                 return spareNotBefore - now;
@@ -238,7 +238,7 @@ final class SegmentHousekeeper implements WorkerScheduler.Step {
 
     private long checkFreeSpace(long now) throws IOException {
         if (options.diskFreeLimitBytes() == 0) {
-            return WorkerScheduler.UNTIL_WOKEN;
+            return JournalWorkerScheduler.UNTIL_WOKEN;
         }
         if (now >= diskCheckNotBefore) {
             long usable = disk.usableBytes();
@@ -254,7 +254,7 @@ final class SegmentHousekeeper implements WorkerScheduler.Step {
     private long updateFullState() {
         String reason = lowDiskReason != null ? lowDiskReason : noSpareReason;
         boolean again = journal.setFull(reason != null ? reason : checkMaxSize(options.segmentBytes()));
-        return again ? SPACE_CHECK_NANOS : WorkerScheduler.UNTIL_WOKEN;
+        return again ? SPACE_CHECK_NANOS : JournalWorkerScheduler.UNTIL_WOKEN;
     }
 
     private long deleteIdle(long now) {
@@ -291,7 +291,7 @@ final class SegmentHousekeeper implements WorkerScheduler.Step {
             segmentDeleted.run();
             return 0; // disk space may be available now
         }
-        return WorkerScheduler.UNTIL_WOKEN;
+        return JournalWorkerScheduler.UNTIL_WOKEN;
     }
 
     private long terminate() {
@@ -303,6 +303,6 @@ final class SegmentHousekeeper implements WorkerScheduler.Step {
         } catch (IOException e) {
             journal.warn(LogEvent.FILE_NOT_DELETED, "Failed to delete a partially allocated journal segment", e);
         }
-        return WorkerScheduler.TERMINATED;
+        return JournalWorkerScheduler.TERMINATED;
     }
 }

@@ -4,7 +4,7 @@ import java.lang.invoke.VarHandle;
 import java.util.concurrent.locks.LockSupport;
 
 /** Runs each worker on its own daemon thread. Thread-safe. */
-public final class ThreadWorkerScheduler implements WorkerScheduler {
+public final class ThreadWorkerScheduler implements JournalWorkerScheduler {
 
     private final String prefix;
 

@@ -344,7 +344,7 @@ class CompactionCrashIT {
         }
 
         @Override
-        public void selectLive(CompactionCandidates candidates) {
+        public void selectLive(CompactionRecordBatch candidates) {
             journal.loop.execute(() -> {
                 for (int i = 0; i < candidates.size(); i++) {
                     if (records.containsKey(candidates.get(i).position())) {

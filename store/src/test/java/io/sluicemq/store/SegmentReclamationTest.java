@@ -81,7 +81,7 @@ class SegmentReclamationTest {
         }
 
         @Override
-        public void selectLive(CompactionCandidates candidates) {
+        public void selectLive(CompactionRecordBatch candidates) {
             journal.loop.execute(() -> {
                 for (int i = 0; i < candidates.size(); i++) {
                     if (records.containsKey(candidates.get(i).position())) {

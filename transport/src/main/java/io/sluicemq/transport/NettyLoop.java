@@ -7,7 +7,7 @@ import io.netty.channel.SingleThreadIoEventLoop;
 import io.netty.util.concurrent.RejectedExecutionHandlers;
 import io.netty.util.concurrent.ScheduledFuture;
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.LoopIteration;
+import io.sluicemq.base.DeferredLoopWork;
 import io.sluicemq.base.TaskFailureHandler;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -30,7 +30,7 @@ final class NettyLoop implements Loop {
     private final int index;
     private final BatchingEventLoop eventLoop;
     private final TaskFailureHandler failures;
-    private final LoopIteration iteration;
+    private final DeferredLoopWork iteration;
     private boolean ending;
     private long executed;
 
@@ -38,7 +38,7 @@ final class NettyLoop implements Loop {
         this.index = index;
         this.eventLoop = eventLoop;
         this.failures = failures;
-        this.iteration = new LoopIteration(this, this::requestEnd, failures);
+        this.iteration = new DeferredLoopWork(this, this::requestEnd, failures);
         eventLoop.end = this::end;
     }
 

@@ -3,8 +3,8 @@ package io.sluicemq.broker.admission;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.flow.CapacityAccount;
-import io.sluicemq.broker.memory.LoopMemory;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.memory.LoopMemoryTracker;
 import io.sluicemq.broker.metrics.BlockedProducerMetrics;
 import io.sluicemq.broker.metrics.LoopCounters;
 import java.util.ArrayDeque;
@@ -27,7 +27,7 @@ public final class AdmissionController {
 
     final Loop loop;
     final LoopCounters counters;
-    final LoopMemory memory;
+    final LoopMemoryTracker memory;
     private final BlockedProducerMetrics blockedProducers;
     private final String name;
     /** Keyed by the identity of the ordering scope: a producer, a transaction or a dead-letter source queue. */
@@ -37,7 +37,7 @@ public final class AdmissionController {
 
     /** @param internal whether the requests are the broker's own, which gates serve before producers */
     public AdmissionController(
-            Loop loop, LoopCounters counters, LoopMemory memory, BlockedProducerMetrics blockedProducers,
+            Loop loop, LoopCounters counters, LoopMemoryTracker memory, BlockedProducerMetrics blockedProducers,
             String name, boolean internal) {
         this.loop = loop;
         this.counters = counters;

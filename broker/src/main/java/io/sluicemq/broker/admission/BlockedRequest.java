@@ -2,9 +2,9 @@ package io.sluicemq.broker.admission;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.flow.AddressLimits;
-import io.sluicemq.broker.flow.CapacityAccount;
-import io.sluicemq.broker.flow.CapacityRequest;
+import io.sluicemq.broker.capacity.AddressLimits;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.CapacityRequest;
 import java.util.concurrent.TimeUnit;
 
 /**

@@ -4,8 +4,8 @@ import io.sluicemq.api.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.flow.CapacityAccount;
-import io.sluicemq.broker.flow.ExchangeUsageCharge;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.metrics.LoopCounters;
 
 /** An admission request for a single message. Owned by the submitting loop. */

@@ -2,7 +2,7 @@ package io.sluicemq.broker.admission;
 
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.IdentityHashMap;

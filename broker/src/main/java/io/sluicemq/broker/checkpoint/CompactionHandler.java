@@ -7,7 +7,7 @@ import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
-import io.sluicemq.store.CompactionCandidates;
+import io.sluicemq.store.CompactionRecordBatch;
 import io.sluicemq.store.CompactionListener;
 import io.sluicemq.store.RecordRelocations;
 import java.nio.ByteBuffer;
@@ -47,18 +47,18 @@ public final class CompactionHandler implements CompactionListener {
     }
 
     @Override
-    public void selectLive(CompactionCandidates candidates) {
+    public void selectLive(CompactionRecordBatch candidates) {
         home.execute(() -> findLive(candidates));
     }
 
-    private void findLive(CompactionCandidates candidates) {
+    private void findLive(CompactionRecordBatch candidates) {
         // Candidate positions by queue id.
         Map<Long, LongHashSet> byQueue = new HashMap<>();
         Long2LongHashMap indexes = new Long2LongHashMap(MISSING);
         long lowest = Long.MAX_VALUE;
         long highest = Long.MIN_VALUE;
         for (int i = 0; i < candidates.size(); i++) {
-            CompactionCandidates.Candidate candidate = candidates.get(i);
+            CompactionRecordBatch.Candidate candidate = candidates.get(i);
             if (candidate.type() != JournalRecordType.MESSAGE
                     && candidate.type() != JournalRecordType.BODY
                     && candidate.type() != JournalRecordType.PAGED) {

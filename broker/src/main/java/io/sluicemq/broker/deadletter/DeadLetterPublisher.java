@@ -13,12 +13,12 @@ import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Exchange;
-import io.sluicemq.broker.routing.RouteSet;
+import io.sluicemq.broker.routing.TargetQueueSet;
 import io.sluicemq.broker.routing.RoutingTable;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -54,7 +54,7 @@ public final class DeadLetterPublisher {
     private final RoutingView host;
     private final LoopContext context;
     private final ArrayDeque<SourceMessage> pending = new ArrayDeque<>();
-    private final RouteSet<QueueProxy> routes = new RouteSet<>();
+    private final TargetQueueSet<QueueProxy> routes = new TargetQueueSet<>();
     private final ArrayDeque<PendingJournalWrite> pendingWrites = new ArrayDeque<>();
     private final AdmissionController admission;
     /** Has an entry while a queue has blocked or uncharged messages. */

@@ -18,14 +18,14 @@ import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.config.VirtualHostQuotas;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.flow.AddressLimits;
-import io.sluicemq.broker.flow.AddressSettings;
-import io.sluicemq.broker.flow.AddressState;
+import io.sluicemq.broker.capacity.AddressLimits;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.metrics.LoopCounters;
-import io.sluicemq.broker.recovery.BrokerStore;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.store.JournalState;
@@ -58,7 +58,7 @@ public final class BrokerEngine implements Broker {
      * @param stateListener called on an event loop when the journal's state changes
      */
     public BrokerEngine(
-            BrokerConfig config, List<? extends Loop> loops, BrokerStore store, Consumer<JournalState> stateListener) {
+            BrokerConfig config, List<? extends Loop> loops, RecoveredBrokerState store, Consumer<JournalState> stateListener) {
         MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), loops.get(0));
         this.contexts = new LoopContext[loops.size()];
         this.sessions = new SessionRegistry[loops.size()];
@@ -86,7 +86,7 @@ public final class BrokerEngine implements Broker {
         }
     }
 
-    private void recover(BrokerStore store, Consumer<JournalState> stateListener) {
+    private void recover(RecoveredBrokerState store, Consumer<JournalState> stateListener) {
         for (String name : store.virtualHosts()) {
             if (!hosts.containsKey(name)) {
                 throw new IllegalArgumentException("journal contains unconfigured virtual host '" + name + "'");

@@ -6,7 +6,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
 import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.journal.BrokerJournal;
-import io.sluicemq.broker.memory.LoopMemory;
+import io.sluicemq.broker.memory.LoopMemoryTracker;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.metrics.LoopMetrics;
@@ -25,7 +25,7 @@ public final class LoopContext {
     public final LoopCounters counters = new LoopCounters();
     public final LoopMetrics metrics;
     public final ResourceAlarmMonitor alarms;
-    public final LoopMemory memory;
+    public final LoopMemoryTracker memory;
     public final JournalBackpressure journalBackpressure;
     public final CrossLoopBackpressure crossLoop;
     public final PeriodicTaskScheduler periodicTasks;

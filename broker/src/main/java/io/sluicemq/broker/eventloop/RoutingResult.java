@@ -2,7 +2,7 @@ package io.sluicemq.broker.eventloop;
 
 import io.sluicemq.api.Message;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.routing.RouteSet;
+import io.sluicemq.broker.routing.TargetQueueSet;
 import java.util.Arrays;
 import java.util.List;
 
@@ -16,7 +16,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
 
     public static final RoutingResult EMPTY = new RoutingResult(new QueueProxy[0], new long[0], false);
 
-    public static RoutingResult of(RouteSet<QueueProxy> found) {
+    public static RoutingResult of(TargetQueueSet<QueueProxy> found) {
         int size = found.size();
         if (size == 0) {
             return EMPTY;

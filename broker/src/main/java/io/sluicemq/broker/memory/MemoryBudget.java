@@ -43,7 +43,7 @@ public final class MemoryBudget {
     private final long budgetBytes;
     private final long resumeBytes;
     private final Loop home;
-    private final List<LoopMemory> loops = new ArrayList<>();
+    private final List<LoopMemoryTracker> loops = new ArrayList<>();
     private final ArrayDeque<MemoryReservation> waiting = new ArrayDeque<>();
     private long reservedBytes;
     private long usedBytes;
@@ -69,8 +69,8 @@ public final class MemoryBudget {
     }
 
     /** Registers a loop and a live view of its queues. Call before the broker starts. */
-    public LoopMemory addLoop(Loop loop, Collection<Queue> queues, LoopCounters counters, ResourceAlarmMonitor alarms) {
-        loops.add(new LoopMemory(this, loop, queues, counters, alarms));
+    public LoopMemoryTracker addLoop(Loop loop, Collection<Queue> queues, LoopCounters counters, ResourceAlarmMonitor alarms) {
+        loops.add(new LoopMemoryTracker(this, loop, queues, counters, alarms));
         return loops.getLast();
     }
 
@@ -94,7 +94,7 @@ public final class MemoryBudget {
         if (tight != usedBytes > budgetBytes / 2) {
             tight = !tight;
             boolean now = tight;
-            for (LoopMemory memory : loops) {
+            for (LoopMemoryTracker memory : loops) {
                 home.send(memory.loop, () -> memory.onTightChanged(now));
             }
         }
@@ -139,7 +139,7 @@ public final class MemoryBudget {
         suppressed = 0;
         largest = LargestQueueReport.NONE;
         pendingReports = loops.size();
-        for (LoopMemory memory : loops) {
+        for (LoopMemoryTracker memory : loops) {
             home.send(memory.loop, () -> {
                 LargestQueueReport found = LargestQueueReport.of(memory.queues);
                 memory.loop.send(home, () -> onReport(found, others));
@@ -223,7 +223,7 @@ public final class MemoryBudget {
     private void notifyLoops() {
         boolean nowLow = low;
         boolean nowBlocking = blocking;
-        for (LoopMemory memory : loops) {
+        for (LoopMemoryTracker memory : loops) {
             home.send(memory.loop, () -> memory.onPressureChanged(nowLow, nowBlocking));
         }
     }

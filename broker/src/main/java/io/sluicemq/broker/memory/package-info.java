@@ -1,5 +1,5 @@
 /**
- * Message memory accounting. Each loop reports its usage ({@code LoopMemory}) to the broker-wide {@code MemoryBudget},
+ * Message memory accounting. Each loop reports its usage ({@code LoopMemoryTracker}) to the broker-wide {@code MemoryBudget},
  * which triggers paging, raises the memory alarm and grants reservations for large messages.
  */
 package io.sluicemq.broker.memory;

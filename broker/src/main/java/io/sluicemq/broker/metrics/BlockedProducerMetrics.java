@@ -8,7 +8,7 @@ import io.sluicemq.base.LoopOwned;
 @LoopOwned
 public final class BlockedProducerMetrics {
 
-    private final Histogram durationNanos = Histogram.ofWaits();
+    private final Histogram durationNanos = Histogram.ofWaitTimes();
     private long current;
     private long total;
 

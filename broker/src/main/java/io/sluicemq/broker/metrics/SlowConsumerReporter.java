@@ -5,7 +5,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.flow.SlowConsumerSettings;
+import io.sluicemq.broker.capacity.SlowConsumerSettings;
 import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import java.util.Locale;

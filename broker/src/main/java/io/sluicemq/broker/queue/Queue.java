@@ -12,10 +12,10 @@ import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.flow.AddressFullPolicy;
-import io.sluicemq.broker.flow.AddressLimits;
-import io.sluicemq.broker.flow.CapacityAccount;
-import io.sluicemq.broker.flow.SlowConsumerSettings;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.capacity.AddressLimits;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.SlowConsumerSettings;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
@@ -62,7 +62,7 @@ import java.util.function.LongUnaryOperator;
 
 /**
  * A message queue with its consumers. This class wires the parts together, manages their life cycle and is the entry
- * point for the rest of the broker. It acts on the broker only through {@link QueueEffects}.
+ * point for the rest of the broker. It acts on the broker only through {@link QueueBrokerServices}.
  *
  * <p>All methods but the accessors of immutable state must be called on the queue's loop. A message is ready, unsettled
  * with one consumer, or removed. After {@link #remove} the queue is empty.
@@ -76,7 +76,7 @@ public final class Queue implements QueueContext {
     private final QueueOptions options;
     private final Object owner;
     private final Loop loop;
-    private final QueueEffects effects;
+    private final QueueBrokerServices effects;
     private final QueueJournal journal;
     private final DeadLetterSink deadLetters;
     private final CapacityAccount account;
@@ -112,7 +112,7 @@ public final class Queue implements QueueContext {
 
     /** @param owner the connection that has exclusive use of the queue or whose close deletes it; may be null */
     public Queue(
-            QueueSpec spec, QueueOptions options, String virtualHost, Object owner, Loop loop, QueueEffects effects,
+            QueueSpec spec, QueueOptions options, String virtualHost, Object owner, Loop loop, QueueBrokerServices effects,
             CapacityAccount account) {
         this.name = spec.name();
         this.virtualHost = virtualHost;

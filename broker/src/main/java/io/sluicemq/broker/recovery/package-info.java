@@ -1,2 +1,2 @@
-/** Rebuilds the topology and queue contents from the journal at start-up. Start at {@code BrokerStore}. */
+/** Rebuilds the topology and queue contents from the journal at start-up. Start at {@code RecoveredBrokerState}. */
 package io.sluicemq.broker.recovery;

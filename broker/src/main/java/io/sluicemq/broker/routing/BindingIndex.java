@@ -10,5 +10,5 @@ interface BindingIndex<Q> {
     BindingIndex<Q> without(Binding binding, Q queue);
 
     /** Adds the destinations of matching bindings to {@code out}; returns whether any matched. */
-    boolean match(String routingKey, HeaderSource headers, RouteSet<Q> out);
+    boolean match(String routingKey, MessageHeaderSupplier headers, TargetQueueSet<Q> out);
 }

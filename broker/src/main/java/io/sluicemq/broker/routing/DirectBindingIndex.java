@@ -32,7 +32,7 @@ final class DirectBindingIndex<Q> implements BindingIndex<Q> {
     }
 
     @Override
-    public boolean match(String routingKey, HeaderSource headers, RouteSet<Q> out) {
+    public boolean match(String routingKey, MessageHeaderSupplier headers, TargetQueueSet<Q> out) {
         BindingTargets<Q> targets = byKey.getOrElse(routingKey, null);
         if (targets == null) {
             return false;

@@ -77,7 +77,7 @@ public final class Exchange<Q> {
     }
 
     /** Adds the destinations matching any of the keys to {@code out}; returns whether any matched. */
-    boolean match(String routingKey, List<String> extraKeys, HeaderSource headers, RouteSet<Q> out) {
+    boolean match(String routingKey, List<String> extraKeys, MessageHeaderSupplier headers, TargetQueueSet<Q> out) {
         boolean matched = index.match(routingKey, headers, out);
         for (int i = 0; i < extraKeys.size(); i++) {
             matched |= index.match(extraKeys.get(i), headers, out);

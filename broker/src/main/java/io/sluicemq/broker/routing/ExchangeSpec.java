@@ -33,21 +33,21 @@ public record ExchangeSpec(
      * Returns the first conflict with a redeclaration, or null. As in RabbitMQ, the alternate exchange is the only
      * argument compared.
      */
-    RoutingChangeError.Inequivalent differenceTo(ExchangeSpec requested) {
+    RoutingTableUpdateError.Inequivalent differenceTo(ExchangeSpec requested) {
         if (type != requested.type) {
-            return new RoutingChangeError.Inequivalent(name, "type", type.label(), requested.type.label());
+            return new RoutingTableUpdateError.Inequivalent(name, "type", type.label(), requested.type.label());
         }
         if (durable != requested.durable) {
-            return new RoutingChangeError.Inequivalent(name, "durable", durable, requested.durable);
+            return new RoutingTableUpdateError.Inequivalent(name, "durable", durable, requested.durable);
         }
         if (autoDelete != requested.autoDelete) {
-            return new RoutingChangeError.Inequivalent(name, "auto_delete", autoDelete, requested.autoDelete);
+            return new RoutingTableUpdateError.Inequivalent(name, "auto_delete", autoDelete, requested.autoDelete);
         }
         if (internal != requested.internal) {
-            return new RoutingChangeError.Inequivalent(name, "internal", internal, requested.internal);
+            return new RoutingTableUpdateError.Inequivalent(name, "internal", internal, requested.internal);
         }
         if (!Objects.equals(alternate, requested.alternate)) {
-            return new RoutingChangeError.Inequivalent(name, "alternate-exchange", alternate, requested.alternate);
+            return new RoutingTableUpdateError.Inequivalent(name, "alternate-exchange", alternate, requested.alternate);
         }
         return null;
     }

@@ -31,7 +31,7 @@ public enum ExchangeType {
         }
 
         @Override
-        RoutingChangeError validate(RoutingArguments bindingArguments) {
+        RoutingTableUpdateError validate(RoutingArguments bindingArguments) {
             return HeaderCriteria.validate(bindingArguments);
         }
     };
@@ -60,7 +60,7 @@ public enum ExchangeType {
     abstract <Q> BindingIndex<Q> emptyIndex();
 
     /** Returns null if the binding arguments are valid for this type. */
-    RoutingChangeError validate(RoutingArguments bindingArguments) {
+    RoutingTableUpdateError validate(RoutingArguments bindingArguments) {
         return null;
     }
 }

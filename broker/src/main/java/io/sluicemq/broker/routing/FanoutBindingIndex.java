@@ -27,7 +27,7 @@ final class FanoutBindingIndex<Q> implements BindingIndex<Q> {
     }
 
     @Override
-    public boolean match(String routingKey, HeaderSource headers, RouteSet<Q> out) {
+    public boolean match(String routingKey, MessageHeaderSupplier headers, TargetQueueSet<Q> out) {
         if (targets.isEmpty()) {
             return false;
         }

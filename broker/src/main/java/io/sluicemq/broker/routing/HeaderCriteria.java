@@ -28,14 +28,14 @@ final class HeaderCriteria {
     }
 
     /** Returns null if the arguments are valid. */
-    static RoutingChangeError validate(RoutingArguments arguments) {
+    static RoutingTableUpdateError validate(RoutingArguments arguments) {
         Map<String, Object> map = arguments.normalizedMap();
         if (!map.containsKey(MATCH)) {
             return null;
         }
         return map.get(MATCH) instanceof String match && MATCHES.contains(match)
                 ? null
-                : new RoutingChangeError.InvalidArgument(
+                : new RoutingTableUpdateError.InvalidArgument(
                         MATCH, arguments.asMap().get(MATCH), "all, any, all-with-x or any-with-x");
     }
 

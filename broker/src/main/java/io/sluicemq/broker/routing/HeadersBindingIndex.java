@@ -88,12 +88,12 @@ final class HeadersBindingIndex<Q> implements BindingIndex<Q> {
 
     private int mostSelective(HeaderCriteria criteria) {
         int least = 0;
-        int leastSize = Integer.MAX_VALUE;
+        int minSize = Integer.MAX_VALUE;
         for (int i = 0; i < criteria.size(); i++) {
             int size = bucket(buckets, criteria.name(i)).get(criteria.value(i)).size();
-            if (size < leastSize) {
+            if (size < minSize) {
                 least = i;
-                leastSize = size;
+                minSize = size;
             }
         }
         return least;
@@ -120,7 +120,7 @@ final class HeadersBindingIndex<Q> implements BindingIndex<Q> {
     }
 
     @Override
-    public boolean match(String routingKey, HeaderSource source, RouteSet<Q> out) {
+    public boolean match(String routingKey, MessageHeaderSupplier source, TargetQueueSet<Q> out) {
         boolean matched = !always.isEmpty();
         out.addAll(always);
         if (buckets.isEmpty()) {
@@ -141,7 +141,7 @@ final class HeadersBindingIndex<Q> implements BindingIndex<Q> {
     }
 
     private static <Q> boolean matchEntries(
-            HashMap<Binding, Entry<Q>> entries, Map<String, Object> headers, RouteSet<Q> out) {
+            HashMap<Binding, Entry<Q>> entries, Map<String, Object> headers, TargetQueueSet<Q> out) {
         boolean matched = false;
         for (Entry<Q> entry : entries.values()) {
             if (!entry.criteria.all() || entry.criteria.allMetBy(headers)) {

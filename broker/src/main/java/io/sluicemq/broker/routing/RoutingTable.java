@@ -8,7 +8,7 @@ import java.util.Set;
 /**
  * An immutable snapshot of a virtual host's exchanges, queues and bindings. A single writer derives each table from the
  * previous one by structural sharing, and any event loop may route with any table. Invalid client requests return an
- * {@link RoutingChangeResult} instead of throwing.
+ * {@link RoutingTableUpdateResult} instead of throwing.
  *
  * <p>Cached routes are valid for the same table instance; across tables, compare the {@link #routeStamp}.
  *
@@ -125,7 +125,7 @@ public final class RoutingTable<Q> {
         return queues.containsKey(queue) && (routingKey == null || routingKey.equals(queue));
     }
 
-    public void route(Exchange<Q> exchange, String routingKey, HeaderSource headers, RouteSet<Q> out) {
+    public void route(Exchange<Q> exchange, String routingKey, MessageHeaderSupplier headers, TargetQueueSet<Q> out) {
         route(exchange, routingKey, List.of(), headers, out);
     }
 
@@ -137,7 +137,7 @@ public final class RoutingTable<Q> {
      * @param extraKeys additional routing keys (RabbitMQ's CC and BCC), applied at every exchange; random access
      */
     public void route(
-            Exchange<Q> exchange, String routingKey, List<String> extraKeys, HeaderSource headers, RouteSet<Q> out) {
+            Exchange<Q> exchange, String routingKey, List<String> extraKeys, MessageHeaderSupplier headers, TargetQueueSet<Q> out) {
         if (exchange.isDefault()) {
             routeByName(routingKey, extraKeys, out);
             return;
@@ -152,7 +152,7 @@ public final class RoutingTable<Q> {
             } else if (!at.match(routingKey, extraKeys, headers, out) && at.spec().alternate() != null) {
                 out.reach(at.spec().alternate());
             }
-            for (String name = out.takeReached(); name != null; name = out.takeReached()) {
+            for (String name = out.pollExchange(); name != null; name = out.pollExchange()) {
                 Exchange<Q> next = exchange(name);
                 if (next != null) {
                     visited.add(next);
@@ -162,7 +162,7 @@ public final class RoutingTable<Q> {
         visited.clear();
     }
 
-    private void routeByName(String routingKey, List<String> extraKeys, RouteSet<Q> out) {
+    private void routeByName(String routingKey, List<String> extraKeys, TargetQueueSet<Q> out) {
         Q queue = queue(routingKey);
         if (queue != null) {
             out.add(queue);
@@ -187,19 +187,19 @@ public final class RoutingTable<Q> {
     }
 
     /** Declares an exchange. Idempotent; rejects the default exchange and conflicting redeclarations. */
-    public RoutingChangeResult<Q> declareExchange(ExchangeSpec spec) {
+    public RoutingTableUpdateResult<Q> declareExchange(ExchangeSpec spec) {
         if (spec.name().equals(DEFAULT)) {
-            return new RoutingChangeResult.Rejected<>(new RoutingChangeError.DefaultExchange());
+            return new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.DefaultExchange());
         }
         Exchange<Q> existing = exchange(spec.name());
         if (existing == null) {
-            return new RoutingChangeResult.Applied<>(new RoutingTable<>(
+            return new RoutingTableUpdateResult.Applied<>(new RoutingTable<>(
                     exchanges.put(spec.name(), Exchange.of(spec)), queues, toQueues, toExchanges));
         }
-        RoutingChangeError difference = existing.spec().differenceTo(spec);
+        RoutingTableUpdateError difference = existing.spec().differenceTo(spec);
         return difference == null
-                ? new RoutingChangeResult.Unchanged<>(this)
-                : new RoutingChangeResult.Rejected<>(difference);
+                ? new RoutingTableUpdateResult.Unchanged<>(this)
+                : new RoutingTableUpdateResult.Rejected<>(difference);
     }
 
     /**
@@ -207,80 +207,80 @@ public final class RoutingTable<Q> {
      *
      * @param ifUnused whether to reject the request if the exchange has outgoing bindings
      */
-    public RoutingChangeResult<Q> deleteExchange(String name, boolean ifUnused) {
+    public RoutingTableUpdateResult<Q> deleteExchange(String name, boolean ifUnused) {
         if (name.equals(DEFAULT)) {
-            return new RoutingChangeResult.Rejected<>(new RoutingChangeError.DefaultExchange());
+            return new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.DefaultExchange());
         }
         Exchange<Q> exchange = exchange(name);
         if (exchange == null) {
-            return new RoutingChangeResult.Unchanged<>(this);
+            return new RoutingTableUpdateResult.Unchanged<>(this);
         }
         if (PREDECLARED_NAMES.contains(name)) {
-            return new RoutingChangeResult.Rejected<>(new RoutingChangeError.Predeclared(name));
+            return new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.Predeclared(name));
         }
         if (ifUnused && exchange.bindingCount() > 0) {
-            return new RoutingChangeResult.Rejected<>(new RoutingChangeError.InUse(name));
+            return new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.InUse(name));
         }
-        CascadingRemoval<Q> removal = removal();
+        CascadingTopologyRemoval<Q> removal = removal();
         removal.removeExchange(name);
         return removal.applied();
     }
 
     /** Adds a queue. Idempotent; rejected if a different queue has the name. */
-    public RoutingChangeResult<Q> addQueue(String name, Q queue) {
+    public RoutingTableUpdateResult<Q> addQueue(String name, Q queue) {
         Q existing = queue(name);
         if (existing != null) {
             return existing == queue
-                    ? new RoutingChangeResult.Unchanged<>(this)
-                    : new RoutingChangeResult.Rejected<>(new RoutingChangeError.QueueNameTaken(name));
+                    ? new RoutingTableUpdateResult.Unchanged<>(this)
+                    : new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.QueueNameTaken(name));
         }
-        return new RoutingChangeResult.Applied<>(
+        return new RoutingTableUpdateResult.Applied<>(
                 new RoutingTable<>(exchanges, queues.put(name, queue), toQueues, toExchanges));
     }
 
     /** Removes a queue in time proportional to its bindings, cascading to auto-delete exchanges. Idempotent. */
-    public RoutingChangeResult<Q> removeQueue(String name) {
+    public RoutingTableUpdateResult<Q> removeQueue(String name) {
         if (!queues.containsKey(name)) {
-            return new RoutingChangeResult.Unchanged<>(this);
+            return new RoutingTableUpdateResult.Unchanged<>(this);
         }
-        CascadingRemoval<Q> removal = removal();
+        CascadingTopologyRemoval<Q> removal = removal();
         removal.removeQueue(name);
         return removal.applied();
     }
 
     /** Adds a binding. Idempotent; rejects a missing endpoint, the default exchange and invalid arguments. */
-    public RoutingChangeResult<Q> bind(Binding binding) {
+    public RoutingTableUpdateResult<Q> bind(Binding binding) {
         if (touchesDefault(binding)) {
-            return new RoutingChangeResult.Rejected<>(new RoutingChangeError.DefaultExchange());
+            return new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.DefaultExchange());
         }
         Exchange<Q> source = exchange(binding.source());
         if (source == null) {
-            return new RoutingChangeResult.Rejected<>(new RoutingChangeError.NoSuchExchange(binding.source()));
+            return new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.NoSuchExchange(binding.source()));
         }
         Q queue = null;
         switch (binding.kind()) {
             case QUEUE -> {
                 queue = queue(binding.destination());
                 if (queue == null) {
-                    return new RoutingChangeResult.Rejected<>(
-                            new RoutingChangeError.NoSuchQueue(binding.destination()));
+                    return new RoutingTableUpdateResult.Rejected<>(
+                            new RoutingTableUpdateError.NoSuchQueue(binding.destination()));
                 }
             }
             case EXCHANGE -> {
                 if (exchange(binding.destination()) == null) {
-                    return new RoutingChangeResult.Rejected<>(
-                            new RoutingChangeError.NoSuchExchange(binding.destination()));
+                    return new RoutingTableUpdateResult.Rejected<>(
+                            new RoutingTableUpdateError.NoSuchExchange(binding.destination()));
                 }
             }
         }
-        RoutingChangeError error = source.type().validate(binding.arguments());
+        RoutingTableUpdateError error = source.type().validate(binding.arguments());
         if (error != null) {
-            return new RoutingChangeResult.Rejected<>(error);
+            return new RoutingTableUpdateResult.Rejected<>(error);
         }
         if (source.has(binding)) {
-            return new RoutingChangeResult.Unchanged<>(this);
+            return new RoutingTableUpdateResult.Unchanged<>(this);
         }
-        return new RoutingChangeResult.Applied<>(
+        return new RoutingTableUpdateResult.Applied<>(
                 switch (binding.kind()) {
                     case QUEUE ->
                         new RoutingTable<>(
@@ -304,15 +304,15 @@ public final class RoutingTable<Q> {
     }
 
     /** Removes a binding, cascading to an auto-delete source. Idempotent; rejects the default exchange. */
-    public RoutingChangeResult<Q> unbind(Binding binding) {
+    public RoutingTableUpdateResult<Q> unbind(Binding binding) {
         if (touchesDefault(binding)) {
-            return new RoutingChangeResult.Rejected<>(new RoutingChangeError.DefaultExchange());
+            return new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.DefaultExchange());
         }
         Exchange<Q> source = exchange(binding.source());
         if (source == null || !source.has(binding)) {
-            return new RoutingChangeResult.Unchanged<>(this);
+            return new RoutingTableUpdateResult.Unchanged<>(this);
         }
-        CascadingRemoval<Q> removal = removal();
+        CascadingTopologyRemoval<Q> removal = removal();
         removal.removeBinding(binding);
         return removal.applied();
     }
@@ -322,7 +322,7 @@ public final class RoutingTable<Q> {
                 || binding.kind() == Binding.Kind.EXCHANGE && binding.destination().equals(DEFAULT);
     }
 
-    private CascadingRemoval<Q> removal() {
-        return new CascadingRemoval<>(exchanges, queues, toQueues, toExchanges);
+    private CascadingTopologyRemoval<Q> removal() {
+        return new CascadingTopologyRemoval<>(exchanges, queues, toQueues, toExchanges);
     }
 }

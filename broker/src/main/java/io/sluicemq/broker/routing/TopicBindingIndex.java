@@ -41,7 +41,7 @@ final class TopicBindingIndex<Q> implements BindingIndex<Q> {
     }
 
     @Override
-    public boolean match(String routingKey, HeaderSource headers, RouteSet<Q> out) {
+    public boolean match(String routingKey, MessageHeaderSupplier headers, TargetQueueSet<Q> out) {
         return out.topicMatcher().match(root, routingKey, out);
     }
 

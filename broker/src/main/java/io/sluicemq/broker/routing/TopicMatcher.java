@@ -3,7 +3,7 @@ package io.sluicemq.broker.routing;
 import java.util.Arrays;
 
 /**
- * Matches a routing key against the topic trie breadth-first, without backtracking. Reused by one {@link RouteSet}.
+ * Matches a routing key against the topic trie breadth-first, without backtracking. Reused by one {@link TargetQueueSet}.
  *
  * <p>A literal or {@code *} node is reached at most once per word, and a {@code #} node stays active once reached. The
  * work is therefore bounded by the number of words times the number of matching nodes.
@@ -35,7 +35,7 @@ final class TopicMatcher<Q> {
     }
 
     /** Adds the targets of the patterns matching {@code key}; returns whether any matched. */
-    boolean match(TopicTrieNode<Q> root, String key, RouteSet<Q> out) {
+    boolean match(TopicTrieNode<Q> root, String key, TargetQueueSet<Q> out) {
         split(key);
         matched = false;
         enter(root, out);
@@ -61,7 +61,7 @@ final class TopicMatcher<Q> {
         return matched;
     }
 
-    private void step(TopicTrieNode<Q> node, TopicWord word, RouteSet<Q> out) {
+    private void step(TopicTrieNode<Q> node, TopicWord word, TargetQueueSet<Q> out) {
         steps++;
         TopicTrieNode<Q> child = node.child(word);
         if (child != null) {
@@ -72,7 +72,7 @@ final class TopicMatcher<Q> {
         }
     }
 
-    private void enter(TopicTrieNode<Q> node, RouteSet<Q> out) {
+    private void enter(TopicTrieNode<Q> node, TargetQueueSet<Q> out) {
         steps++;
         if (nextLevelSize == nextLevel.length) {
             nextLevel = Arrays.copyOf(nextLevel, 2 * nextLevelSize);
@@ -84,14 +84,14 @@ final class TopicMatcher<Q> {
     }
 
     /** A pattern ending in {@code #} matches regardless of the remaining words. */
-    private void open(TopicTrieNode<Q> node, RouteSet<Q> out) {
+    private void open(TopicTrieNode<Q> node, TargetQueueSet<Q> out) {
         steps++;
         if (open.add(node)) {
             collect(node.targets, out);
         }
     }
 
-    private void collect(BindingTargets<Q> targets, RouteSet<Q> out) {
+    private void collect(BindingTargets<Q> targets, TargetQueueSet<Q> out) {
         if (!targets.isEmpty()) {
             matched = true;
             steps += targets.queues.size();

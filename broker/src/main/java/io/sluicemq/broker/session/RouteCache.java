@@ -7,8 +7,8 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.routing.Exchange;
-import io.sluicemq.broker.routing.HeaderSource;
-import io.sluicemq.broker.routing.RouteSet;
+import io.sluicemq.broker.routing.MessageHeaderSupplier;
+import io.sluicemq.broker.routing.TargetQueueSet;
 import io.sluicemq.broker.routing.RoutingTable;
 import java.util.ArrayList;
 import java.util.List;
@@ -35,9 +35,9 @@ final class RouteCache {
     }
 
     /** Routing buffers shared by a loop's sessions. Decodes a message's headers only if an exchange needs them. */
-    static final class Scratch implements HeaderSource {
+    static final class Scratch implements MessageHeaderSupplier {
 
-        private final RouteSet<QueueProxy> routes = new RouteSet<>();
+        private final TargetQueueSet<QueueProxy> routes = new TargetQueueSet<>();
         private Message message;
         private Map<String, Object> decoded;
 
@@ -105,7 +105,7 @@ final class RouteCache {
             route = entry.route;
             return route.size();
         }
-        RouteSet<QueueProxy> routes = scratch.routes;
+        TargetQueueSet<QueueProxy> routes = scratch.routes;
         table.route(exchange, message.routingKey(), otherKeys(message), scratch.of(message), routes);
         // Do not retain the message.
         scratch.of(null);

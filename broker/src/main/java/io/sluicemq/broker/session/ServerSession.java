@@ -36,7 +36,7 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.transaction.LocalTransaction;
-import io.sluicemq.broker.vhost.QueueEquivalence;
+import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
 import io.sluicemq.broker.vhost.QueueOwner;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
@@ -307,7 +307,7 @@ public final class ServerSession
             QueueProxy existing = host.table().queue(queue.name());
             BrokerError mismatch = existing == null
                     ? null
-                    : QueueEquivalence.mismatch(existing.queue().spec(), queue, host.name());
+                    : QueueRedeclarationCheck.mismatch(existing.queue().spec(), queue, host.name());
             callback.onFailure(mismatch == null ? e.error() : mismatch);
             return;
         }

@@ -1,8 +1,8 @@
 package io.sluicemq.broker.vhost;
 
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.flow.SlowConsumerSettings;
-import io.sluicemq.broker.flow.SlowConsumerTopicRules;
+import io.sluicemq.broker.capacity.SlowConsumerSettings;
+import io.sluicemq.broker.capacity.SlowConsumerTopicRules;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;

@@ -24,8 +24,8 @@ import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;
 import io.sluicemq.broker.routing.RoutingArguments;
-import io.sluicemq.broker.routing.RoutingChangeError;
-import io.sluicemq.broker.routing.RoutingChangeResult;
+import io.sluicemq.broker.routing.RoutingTableUpdateError;
+import io.sluicemq.broker.routing.RoutingTableUpdateResult;
 import io.sluicemq.broker.routing.RoutingTable;
 import java.util.ArrayList;
 import java.util.List;
@@ -83,7 +83,7 @@ public final class TopologyWriter {
             return;
         }
         RoutingTable<QueueProxy> before = published.get();
-        RoutingChangeResult<QueueProxy> outcome = before
+        RoutingTableUpdateResult<QueueProxy> outcome = before
                 .declareExchange(new io.sluicemq.broker.routing.ExchangeSpec(
                         spec.name(),
                         type,
@@ -92,7 +92,7 @@ public final class TopologyWriter {
                         spec.internal(),
                         alternate == null ? null : alternate.toString(),
                         RoutingArguments.of(spec.arguments())));
-        if (outcome instanceof RoutingChangeResult.Applied<QueueProxy>) {
+        if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy>) {
             home.counters.exchanges++;
             host.updateExchangeAccount(spec.name());
         }
@@ -118,8 +118,8 @@ public final class TopologyWriter {
             return;
         }
         Binding binding = toBinding(spec);
-        RoutingChangeResult<QueueProxy> outcome = published.get().bind(binding);
-        boolean applied = outcome instanceof RoutingChangeResult.Applied<QueueProxy>;
+        RoutingTableUpdateResult<QueueProxy> outcome = published.get().bind(binding);
+        boolean applied = outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy>;
         if (applied) {
             home.counters.bindings++;
         }
@@ -177,19 +177,19 @@ public final class TopologyWriter {
 
     /** @param added the journal record for a durable addition, or null */
     private void apply(
-            RoutingChangeResult<QueueProxy> outcome, TopologyRecord added, CompletionParticipant.Command command,
+            RoutingTableUpdateResult<QueueProxy> outcome, TopologyRecord added, CompletionParticipant.Command command,
             Kind kind, String name,
             CrossLoopCallback<Void> response) {
         switch (outcome) {
-            case RoutingChangeResult.Applied<QueueProxy> applied ->
+            case RoutingTableUpdateResult.Applied<QueueProxy> applied ->
                 respond(command, publish(applied, added), response, null);
-            case RoutingChangeResult.Unchanged<QueueProxy> unchanged -> {
+            case RoutingTableUpdateResult.Unchanged<QueueProxy> unchanged -> {
                 // An identical earlier change may not be durable yet, and this caller relies on it too.
                 boolean removal = command == CompletionParticipant.Command.UNBIND
                         || command == CompletionParticipant.Command.DELETE;
                 respond(command, removal || added != null, response, null);
             }
-            case RoutingChangeResult.Rejected<QueueProxy> refused ->
+            case RoutingTableUpdateResult.Rejected<QueueProxy> refused ->
                 response.failed(home.loop, error(refused.reason(), kind, name));
         }
     }
@@ -217,7 +217,7 @@ public final class TopologyWriter {
     }
 
     /** Journals the change and publishes the new table; returns whether the change is durable. */
-    private boolean publish(RoutingChangeResult.Applied<QueueProxy> applied, TopologyRecord added) {
+    private boolean publish(RoutingTableUpdateResult.Applied<QueueProxy> applied, TopologyRecord added) {
         boolean durable = added != null;
         home.counters.exchanges -= applied.deletedExchanges().size();
         home.counters.bindings -= applied.removedBindings().size();
@@ -255,22 +255,22 @@ public final class TopologyWriter {
         home.journal().append(record);
     }
 
-    private BrokerError error(RoutingChangeError reason, Kind kind, String name) {
+    private BrokerError error(RoutingTableUpdateError reason, Kind kind, String name) {
         return switch (reason) {
-            case RoutingChangeError.NoSuchExchange missing -> host.noExchange(missing.name());
-            case RoutingChangeError.NoSuchQueue missing -> host.noQueue(missing.name());
-            case RoutingChangeError.DefaultExchange refused ->
+            case RoutingTableUpdateError.NoSuchExchange missing -> host.noExchange(missing.name());
+            case RoutingTableUpdateError.NoSuchQueue missing -> host.noQueue(missing.name());
+            case RoutingTableUpdateError.DefaultExchange refused ->
                 new BrokerError.NotAllowed(
                         Kind.EXCHANGE, "", host.name(), "operation not permitted on the default exchange");
-            case RoutingChangeError.Predeclared predeclared ->
+            case RoutingTableUpdateError.Predeclared predeclared ->
                 new BrokerError.NotAllowed(
                         Kind.EXCHANGE,
                         predeclared.name(),
                         host.name(),
                         "exchange '" + predeclared.name() + "' in vhost '" + host.name()
                                 + "' is predeclared and cannot be deleted");
-            case RoutingChangeError.InUse used -> new BrokerError.InUse(Kind.EXCHANGE, used.name(), host.name());
-            case RoutingChangeError.Inequivalent mismatch ->
+            case RoutingTableUpdateError.InUse used -> new BrokerError.InUse(Kind.EXCHANGE, used.name(), host.name());
+            case RoutingTableUpdateError.Inequivalent mismatch ->
                 new BrokerError.Inequivalent(
                         Kind.EXCHANGE,
                         mismatch.name(),
@@ -278,20 +278,20 @@ public final class TopologyWriter {
                         mismatch.property(),
                         describe(mismatch, mismatch.requested(), mismatch.current()),
                         describe(mismatch, mismatch.current(), mismatch.requested()));
-            case RoutingChangeError.InvalidArgument invalid ->
+            case RoutingTableUpdateError.InvalidArgument invalid ->
                 new BrokerError.InvalidArgument(
                         kind,
                         name,
                         host.name(),
                         invalid.argument(),
                         "expected " + invalid.expected() + ", got '" + invalid.value() + "'");
-            case RoutingChangeError.QueueNameTaken taken ->
+            case RoutingTableUpdateError.QueueNameTaken taken ->
                 throw new IllegalStateException("queue '" + taken.name() + "' was declared twice");
         };
     }
 
-    private static String describe(RoutingChangeError.Inequivalent mismatch, Object value, Object other) {
-        return mismatch.property().equals(ALTERNATE) ? QueueEquivalence.describe(value, other) : "'" + value + "'";
+    private static String describe(RoutingTableUpdateError.Inequivalent mismatch, Object value, Object other) {
+        return mismatch.property().equals(ALTERNATE) ? QueueRedeclarationCheck.describe(value, other) : "'" + value + "'";
     }
 
     // ---- queues
@@ -330,7 +330,7 @@ public final class TopologyWriter {
             response.failed(home.loop, new BrokerError.Locked(name, host.name()));
             return;
         }
-        BrokerError mismatch = QueueEquivalence.mismatch(queue.spec(), spec, host.name());
+        BrokerError mismatch = QueueRedeclarationCheck.mismatch(queue.spec(), spec, host.name());
         if (mismatch != null) {
             response.failed(home.loop, mismatch);
             return;
@@ -416,10 +416,10 @@ public final class TopologyWriter {
         }
         QueueProxy proxy = new QueueProxy(queue, context, user.name());
         switch (published.get().addQueue(spec.name(), proxy)) {
-            case RoutingChangeResult.Applied<QueueProxy> applied -> publish(applied, null);
-            case RoutingChangeResult.Unchanged<QueueProxy> unchanged ->
+            case RoutingTableUpdateResult.Applied<QueueProxy> applied -> publish(applied, null);
+            case RoutingTableUpdateResult.Unchanged<QueueProxy> unchanged ->
                 throw new IllegalStateException("new " + queue + " is already in the routing table");
-            case RoutingChangeResult.Rejected<QueueProxy> refused ->
+            case RoutingTableUpdateResult.Rejected<QueueProxy> refused ->
                 throw new IllegalStateException("routing table rejected " + queue + ": " + refused.reason());
         }
         home.counters.queues++;
@@ -438,14 +438,14 @@ public final class TopologyWriter {
         BindingSpec spec = bound.binding(queue);
         Binding binding = toBinding(spec);
         switch (published.get().bind(binding)) {
-            case RoutingChangeResult.Applied<QueueProxy> applied -> {
+            case RoutingTableUpdateResult.Applied<QueueProxy> applied -> {
                 home.counters.bindings++;
                 publish(applied, isDurable(published.get(), binding) ? bound(spec) : null);
                 host.slowConsumerSettings().bound(binding, published.get());
             }
-            case RoutingChangeResult.Unchanged<QueueProxy> unchanged ->
+            case RoutingTableUpdateResult.Unchanged<QueueProxy> unchanged ->
                 throw new IllegalStateException(binding + " existed before its queue was created");
-            case RoutingChangeResult.Rejected<QueueProxy> refused ->
+            case RoutingTableUpdateResult.Rejected<QueueProxy> refused ->
                 throw new IllegalStateException("routing table rejected " + binding + ": " + refused.reason());
         }
     }
@@ -496,11 +496,11 @@ public final class TopologyWriter {
         int exchanges = 0;
         int bindings = 0;
         for (TopologyRecord.ExchangeDeclared each : recovered.exchanges()) {
-            RoutingChangeResult<QueueProxy> outcome = table.declareExchange(new io.sluicemq.broker.routing.ExchangeSpec(
+            RoutingTableUpdateResult<QueueProxy> outcome = table.declareExchange(new io.sluicemq.broker.routing.ExchangeSpec(
                     each.name(), ExchangeType.fromLabel(each.type()), true, each.autoDelete(), each.internal(),
                     each.arguments().get(ALTERNATE) == null ? null : each.arguments().get(ALTERNATE).toString(),
                     RoutingArguments.of(each.arguments())));
-            if (outcome instanceof RoutingChangeResult.Applied<QueueProxy> applied) {
+            if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 exchanges++;
             }
@@ -515,7 +515,7 @@ public final class TopologyWriter {
                     host.newAccount(each.spec().name(), context.loop));
             queue.enableJournaling(each.id());
             QueueProxy proxy = new QueueProxy(queue, context, each.declaredBy());
-            if (table.addQueue(queue.name(), proxy) instanceof RoutingChangeResult.Applied<QueueProxy> applied) {
+            if (table.addQueue(queue.name(), proxy) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 context.loop.execute(() -> proxy.restore(each.messages()));
                 restored.add(proxy);
@@ -528,10 +528,10 @@ public final class TopologyWriter {
             }
         }
         for (TopologyRecord.Bound each : recovered.bindings()) {
-            RoutingChangeResult<QueueProxy> outcome = table.bind(new Binding(
+            RoutingTableUpdateResult<QueueProxy> outcome = table.bind(new Binding(
                     each.source(), each.toExchange() ? Binding.Kind.EXCHANGE : Binding.Kind.QUEUE,
                     each.destination(), each.routingKey(), RoutingArguments.of(each.arguments())));
-            if (outcome instanceof RoutingChangeResult.Applied<QueueProxy> applied) {
+            if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 bindings++;
             }
@@ -558,7 +558,7 @@ public final class TopologyWriter {
             if (listed.declaredBy() != null) {
                 host.queuesByUser().release(listed.declaredBy());
             }
-            if (published.get().removeQueue(queue.name()) instanceof RoutingChangeResult.Applied<QueueProxy> applied) {
+            if (published.get().removeQueue(queue.name()) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 publish(applied, null);
             }
             if (queue.owner() instanceof QueueOwner owner) {

@@ -16,9 +16,9 @@ import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.flow.AddressLimits;
-import io.sluicemq.broker.flow.AddressSettings;
-import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.capacity.AddressLimits;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
@@ -46,7 +46,7 @@ public final class VirtualHost implements RoutingView {
     private final PerNameCounter queuesByUser;
     private final ClientIdRegistry clientIds = new ClientIdRegistry();
     private final LoopContext home;
-    private final VirtualHostQueueEffects[] effects;
+    private final VirtualHostQueueServices[] effects;
     private final LoopContext[] contexts;
     private final CreditRegistry[] credits;
     private final ConcurrentCounter creditReservations = new ConcurrentCounter();
@@ -60,7 +60,7 @@ public final class VirtualHost implements RoutingView {
     private final CapacityAccount account;
 
     private final SnapshotRef<AddressSettings> settings;
-    private final SlowConsumerSettingsResolver slowConsumerSettings;
+    private final SlowConsumerSettingsUpdater slowConsumerSettings;
     private final SnapshotRef<Map<String, CapacityAccount>> exchangeAccounts = new SnapshotRef<>(Map.of());
 
     /**
@@ -78,16 +78,16 @@ public final class VirtualHost implements RoutingView {
         this.queueIdStep = queueIdStep;
         this.contexts = contexts;
         this.credits = credits;
-        this.effects = new VirtualHostQueueEffects[contexts.length];
+        this.effects = new VirtualHostQueueServices[contexts.length];
         for (int i = 0; i < contexts.length; i++) {
-            effects[i] = new VirtualHostQueueEffects(this, contexts[i]);
+            effects[i] = new VirtualHostQueueServices(this, contexts[i]);
         }
         AddressLimits ownLimits = config.virtualHostLimits().get(name);
         this.account = ownLimits == null
                 ? null
                 : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, name, null, home.loop, ownLimits);
         this.settings = new SnapshotRef<>(config.addressSettings());
-        this.slowConsumerSettings = new SlowConsumerSettingsResolver(home.loop, config.addressSettings(), table.get());
+        this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop, config.addressSettings(), table.get());
         home.journalBackpressure.addCapacityListener(this::onJournalCapacity);
         this.topology = new TopologyWriter(this, home, contexts, table, config.names());
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
@@ -153,7 +153,7 @@ public final class VirtualHost implements RoutingView {
         return created;
     }
 
-    SlowConsumerSettingsResolver slowConsumerSettings() {
+    SlowConsumerSettingsUpdater slowConsumerSettings() {
         return slowConsumerSettings;
     }
 
@@ -292,7 +292,7 @@ public final class VirtualHost implements RoutingView {
         return table.get();
     }
 
-    public VirtualHostQueueEffects effects(int loopIndex) {
+    public VirtualHostQueueServices effects(int loopIndex) {
         return effects[loopIndex];
     }
 

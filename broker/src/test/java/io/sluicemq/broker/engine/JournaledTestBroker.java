@@ -4,9 +4,9 @@ import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.confirm.CompletionParticipant;
-import io.sluicemq.broker.flow.AddressSettings;
+import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.recovery.BrokerStore;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.JournalState;
@@ -77,12 +77,12 @@ final class JournaledTestBroker extends TestBroker {
     final Setup setup;
     final SimulatedDisk disk;
     final ManualWorkerScheduler workers;
-    final BrokerStore store;
+    final RecoveredBrokerState store;
     final List<JournalState> states;
     private boolean diskPaused;
 
     private record Parts(
-            Setup setup, SimulatedDisk disk, ManualLoopGroup loops, ManualWorkerScheduler workers, BrokerStore store,
+            Setup setup, SimulatedDisk disk, ManualLoopGroup loops, ManualWorkerScheduler workers, RecoveredBrokerState store,
             List<JournalState> states) {}
 
     private JournaledTestBroker(Parts parts) {
@@ -108,7 +108,7 @@ final class JournaledTestBroker extends TestBroker {
         loops.advance(Math.max(0, sinceNanos - loops.nanoTime()));
         ManualWorkerScheduler workers = new ManualWorkerScheduler(loops::nanoTime);
         try {
-            BrokerStore store = BrokerStore.open(disk, setup.options, workers);
+            RecoveredBrokerState store = RecoveredBrokerState.open(disk, setup.options, workers);
             return new JournaledTestBroker(new Parts(setup, disk, loops, workers, store, new ArrayList<>()));
         } catch (IOException e) {
             throw new UncheckedIOException(e);

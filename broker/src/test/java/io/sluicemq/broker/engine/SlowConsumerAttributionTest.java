@@ -13,7 +13,7 @@ import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.flow.SlowConsumerPolicy;
+import io.sluicemq.broker.capacity.SlowConsumerPolicy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -12,7 +12,7 @@ import ch.qos.logback.classic.Level;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.flow.SlowConsumerPolicy;
+import io.sluicemq.broker.capacity.SlowConsumerPolicy;
 import io.sluicemq.testkit.LogCapture;
 import java.util.Map;
 import org.junit.jupiter.api.Test;

@@ -16,7 +16,7 @@ import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.metrics.BrokerCounters;
-import io.sluicemq.broker.recovery.BrokerStore;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.store.JournalState;
 import io.sluicemq.testkit.ManualLoop;
 import io.sluicemq.testkit.ManualLoopGroup;
@@ -49,7 +49,7 @@ class TestBroker {
                 new BrokerConfig(List.of("/"), memoryBudgetBytes, () -> "name-" + names++), all(loops));
     }
 
-    TestBroker(ManualLoopGroup loops, BrokerConfig config, BrokerStore store, Consumer<JournalState> storeWatch) {
+    TestBroker(ManualLoopGroup loops, BrokerConfig config, RecoveredBrokerState store, Consumer<JournalState> storeWatch) {
         this.loops = loops;
         engine = new BrokerEngine(config, all(loops), store, storeWatch);
     }

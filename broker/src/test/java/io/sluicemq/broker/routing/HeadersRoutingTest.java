@@ -120,13 +120,13 @@ class HeadersRoutingTest {
         for (Object match : List.of("ALL", "some", 1, true)) {
             assertThat(to.table()
                     .bind(Binding.toQueue("amq.headers", "q", "", RoutingArguments.of(Map.of("x-match", match)))))
-                    .isEqualTo(new RoutingChangeResult.Rejected<>(new RoutingChangeError.InvalidArgument(
+                    .isEqualTo(new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.InvalidArgument(
                             "x-match", match, "all, any, all-with-x or any-with-x")));
         }
         assertThat(to.table()
                 .bind(Binding.toQueue(
                         "amq.headers", "q", "", RoutingArguments.of(Collections.singletonMap("x-match", null)))))
-                .isInstanceOf(RoutingChangeResult.Rejected.class);
+                .isInstanceOf(RoutingTableUpdateResult.Rejected.class);
         // Other exchange types do not interpret x-match.
         to.bind("amq.direct", "q", Map.of("x-match", "some"));
     }
@@ -157,7 +157,7 @@ class HeadersRoutingTest {
     @Test
     void shouldAskForHeadersOnlyAtAHeadersExchange() {
         to.queues("q").bind("amq.direct", "q", "k").bind("amq.fanout", "q", "k").bind("amq.topic", "q", "k");
-        HeaderSource forbidden = () -> {
+        MessageHeaderSupplier forbidden = () -> {
             throw new AssertionError("headers were asked for");
         };
         for (String exchange : List.of("", "amq.direct", "amq.fanout", "amq.topic")) {

@@ -60,7 +60,7 @@ class RoutingModelIT {
             tables.add(table);
             rulesThen.add(rules.copy());
         }
-        RouteSet<TestQueue> out = new RouteSet<>();
+        TargetQueueSet<TestQueue> out = new TargetQueueSet<>();
         // Check afterwards, to detect later changes that mutate earlier tables.
         for (int i = 0; i < tables.size(); i++) {
             assertSameContent(tables.get(i), rulesThen.get(i));
@@ -74,7 +74,7 @@ class RoutingModelIT {
     private static RoutingTable<TestQueue> apply(Action action, RoutingTable<TestQueue> table, NaiveRouter rules) {
         NaiveRouter before = rules.copy();
         boolean changes;
-        RoutingChangeResult<TestQueue> outcome;
+        RoutingTableUpdateResult<TestQueue> outcome;
         switch (action) {
             case Action.Declare(ExchangeSpec spec) -> {
                 changes = rules.declare(spec);
@@ -111,16 +111,16 @@ class RoutingModelIT {
             }
         }
         return switch (outcome) {
-            case RoutingChangeResult.Applied<TestQueue> applied -> {
+            case RoutingTableUpdateResult.Applied<TestQueue> applied -> {
                 assertThat(changes).as("%s changes something", action).isTrue();
                 assertReported(applied, before, rules);
                 yield applied.table();
             }
-            case RoutingChangeResult.Unchanged<TestQueue> unchanged -> {
+            case RoutingTableUpdateResult.Unchanged<TestQueue> unchanged -> {
                 assertThat(changes).as("%s changes something", action).isFalse();
                 yield unchanged.table();
             }
-            case RoutingChangeResult.Rejected<TestQueue> refused -> {
+            case RoutingTableUpdateResult.Rejected<TestQueue> refused -> {
                 assertThat(changes).as("%s changes something", action).isFalse();
                 assertThat(refused.reason()).isNotNull();
                 yield table;
@@ -128,7 +128,7 @@ class RoutingModelIT {
         };
     }
 
-    private static void assertReported(RoutingChangeResult.Applied<TestQueue> applied, NaiveRouter before,
+    private static void assertReported(RoutingTableUpdateResult.Applied<TestQueue> applied, NaiveRouter before,
             NaiveRouter after) {
         Set<String> gone = new HashSet<>(before.exchanges.keySet());
         gone.removeAll(after.exchanges.keySet());
@@ -161,7 +161,7 @@ class RoutingModelIT {
     }
 
     private static void assertSameRoutes(
-            RoutingTable<TestQueue> table, NaiveRouter rules, List<Probe> probes, RouteSet<TestQueue> out) {
+            RoutingTable<TestQueue> table, NaiveRouter rules, List<Probe> probes, TargetQueueSet<TestQueue> out) {
         for (Probe probe : probes) {
             Exchange<TestQueue> exchange = table.exchange(probe.exchange);
             if (exchange == null) {
@@ -176,7 +176,7 @@ class RoutingModelIT {
 
     private static void assertStampsHold(
             RoutingTable<TestQueue> before, RoutingTable<TestQueue> after, List<Probe> probes) {
-        RouteSet<TestQueue> out = new RouteSet<>();
+        TargetQueueSet<TestQueue> out = new TargetQueueSet<>();
         for (Probe probe : probes) {
             Exchange<TestQueue> then = before.exchange(probe.exchange);
             Exchange<TestQueue> now = after.exchange(probe.exchange);
@@ -190,7 +190,7 @@ class RoutingModelIT {
         }
     }
 
-    private static List<String> route(RoutingTable<TestQueue> table, Probe probe, RouteSet<TestQueue> out) {
+    private static List<String> route(RoutingTable<TestQueue> table, Probe probe, TargetQueueSet<TestQueue> out) {
         out.clear();
         table.route(
                 table.exchange(probe.exchange),

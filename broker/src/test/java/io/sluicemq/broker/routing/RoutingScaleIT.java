@@ -63,8 +63,8 @@ class RoutingScaleIT {
     }
 
     private static long steps(String key, String... queues) {
-        RouteSet<TestQueue> out = new RouteSet<>();
-        large.route(large.exchange("amq.topic"), key, HeaderSource.NONE, out);
+        TargetQueueSet<TestQueue> out = new TargetQueueSet<>();
+        large.route(large.exchange("amq.topic"), key, MessageHeaderSupplier.NONE, out);
         assertThat(RoutingTableBuilder.names(out)).containsExactlyInAnyOrder(queues);
         return out.topicMatcher().steps();
     }
@@ -99,10 +99,10 @@ class RoutingScaleIT {
         // Copying the list of queues for each binding would take 2 × 200 MB for it alone.
         assertThat(allocated() - before).isLessThan(400_000_000L);
         to.bindExchange("amq.fanout", "amq.direct", "");
-        RouteSet<TestQueue> out = new RouteSet<>();
+        TargetQueueSet<TestQueue> out = new TargetQueueSet<>();
         for (int round = 0; round < 3; round++) {
             out.clear();
-            to.table().route(to.table().exchange("amq.fanout"), "k", HeaderSource.NONE, out);
+            to.table().route(to.table().exchange("amq.fanout"), "k", MessageHeaderSupplier.NONE, out);
             assertThat(RoutingTableBuilder.names(out)).hasSize(queues).doesNotHaveDuplicates();
         }
         for (int i = 0; i < queues; i++) {
@@ -123,7 +123,7 @@ class RoutingScaleIT {
             to.queues(queue).bind("amq.headers", queue, Map.of("event", "created", "tenant", i));
         }
         CountingHeaders headers = new CountingHeaders(Map.of("event", "created", "tenant", 77, "note", "x"));
-        RouteSet<TestQueue> out = new RouteSet<>();
+        TargetQueueSet<TestQueue> out = new TargetQueueSet<>();
         to.table().route(to.table().exchange("amq.headers"), "", () -> headers, out);
         assertThat(RoutingTableBuilder.names(out)).containsExactly("q77");
         assertThat(headers.lookUps).isLessThan(20);
@@ -159,7 +159,7 @@ class RoutingScaleIT {
         RoutingTable<TestQueue> table = to.table();
         List<String> extraKeys = List.of("q7", "k");
         for (String exchange : List.of("", "amq.direct", "amq.fanout", "amq.topic", "entry", "lossless")) {
-            RouteSet<TestQueue> out = new RouteSet<>();
+            TargetQueueSet<TestQueue> out = new TargetQueueSet<>();
             for (String key : List.of("q5", "k", "a.b.c", "b.c.d.e", "none")) {
                 routeMany(table, exchange, key, extraKeys, out); // also grows the scratch buffers
                 long before = allocated();
@@ -176,10 +176,10 @@ class RoutingScaleIT {
             String exchange,
             String key,
             List<String> extraKeys,
-            RouteSet<TestQueue> out) {
+            TargetQueueSet<TestQueue> out) {
         for (int i = 0; i < ROUTES; i++) {
             out.clear();
-            table.route(table.exchange(exchange), key, i % 2 == 0 ? extraKeys : List.of(), HeaderSource.NONE, out);
+            table.route(table.exchange(exchange), key, i % 2 == 0 ? extraKeys : List.of(), MessageHeaderSupplier.NONE, out);
         }
     }
 

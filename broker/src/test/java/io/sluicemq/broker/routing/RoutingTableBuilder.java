@@ -62,32 +62,32 @@ final class RoutingTableBuilder {
         return apply(table.removeQueue(name));
     }
 
-    private RoutingTableBuilder apply(RoutingChangeResult<TestQueue> outcome) {
+    private RoutingTableBuilder apply(RoutingTableUpdateResult<TestQueue> outcome) {
         table = applied(outcome).table();
         return this;
     }
 
-    static RoutingChangeResult.Applied<TestQueue> applied(RoutingChangeResult<TestQueue> outcome) {
-        assertThat(outcome).isInstanceOf(RoutingChangeResult.Applied.class);
-        return (RoutingChangeResult.Applied<TestQueue>) outcome;
+    static RoutingTableUpdateResult.Applied<TestQueue> applied(RoutingTableUpdateResult<TestQueue> outcome) {
+        assertThat(outcome).isInstanceOf(RoutingTableUpdateResult.Applied.class);
+        return (RoutingTableUpdateResult.Applied<TestQueue>) outcome;
     }
 
     /** The names of the queues that a message goes to. */
     List<String> route(String exchange, String key) {
-        return route(table, exchange, key, HeaderSource.NONE);
+        return route(table, exchange, key, MessageHeaderSupplier.NONE);
     }
 
     List<String> route(String exchange, Map<String, Object> headers) {
         return route(table, exchange, "", () -> headers);
     }
 
-    static List<String> route(RoutingTable<TestQueue> table, String exchange, String key, HeaderSource headers) {
-        RouteSet<TestQueue> out = new RouteSet<>();
+    static List<String> route(RoutingTable<TestQueue> table, String exchange, String key, MessageHeaderSupplier headers) {
+        TargetQueueSet<TestQueue> out = new TargetQueueSet<>();
         table.route(table.exchange(exchange), key, headers, out);
         return names(out);
     }
 
-    static List<String> names(RouteSet<TestQueue> routes) {
+    static List<String> names(TargetQueueSet<TestQueue> routes) {
         List<String> names = new ArrayList<>();
         for (int i = 0; i < routes.size(); i++) {
             names.add(routes.get(i).name());

@@ -12,13 +12,13 @@ class RoutingTableTest {
 
     private final RoutingTableBuilder to = new RoutingTableBuilder();
 
-    private static RoutingChangeError refusal(RoutingChangeResult<TestQueue> outcome) {
-        assertThat(outcome).isInstanceOf(RoutingChangeResult.Rejected.class);
-        return ((RoutingChangeResult.Rejected<TestQueue>) outcome).reason();
+    private static RoutingTableUpdateError refusal(RoutingTableUpdateResult<TestQueue> outcome) {
+        assertThat(outcome).isInstanceOf(RoutingTableUpdateResult.Rejected.class);
+        return ((RoutingTableUpdateResult.Rejected<TestQueue>) outcome).reason();
     }
 
-    private void assertUnchanged(RoutingChangeResult<TestQueue> outcome) {
-        assertThat(outcome).isEqualTo(new RoutingChangeResult.Unchanged<>(to.table()));
+    private void assertUnchanged(RoutingTableUpdateResult<TestQueue> outcome) {
+        assertThat(outcome).isEqualTo(new RoutingTableUpdateResult.Unchanged<>(to.table()));
     }
 
     // Predeclared exchanges
@@ -54,13 +54,13 @@ class RoutingTableTest {
                 table.bind(Binding.toExchange("amq.direct", "", "k")),
                 table.unbind(Binding.toExchange("amq.direct", "", "k"))))
                 .allSatisfy(
-                        outcome -> assertThat(refusal(outcome)).isEqualTo(new RoutingChangeError.DefaultExchange()));
+                        outcome -> assertThat(refusal(outcome)).isEqualTo(new RoutingTableUpdateError.DefaultExchange()));
     }
 
     @Test
     void shouldRefuseToDeleteAPredeclaredExchange() {
         assertThat(refusal(to.table().deleteExchange("amq.match", false)))
-                .isEqualTo(new RoutingChangeError.Predeclared("amq.match"));
+                .isEqualTo(new RoutingTableUpdateError.Predeclared("amq.match"));
     }
 
     // Declaring and deleting
@@ -82,22 +82,22 @@ class RoutingTableTest {
         to.exchange(new ExchangeSpec("e", ExchangeType.TOPIC, true, false, false, null, RoutingArguments.NONE));
         assertThat(
                 differenceTo(new ExchangeSpec("e", ExchangeType.FANOUT, false, true, true, "a", RoutingArguments.NONE)))
-                .isEqualTo(new RoutingChangeError.Inequivalent("e", "type", "topic", "fanout"));
+                .isEqualTo(new RoutingTableUpdateError.Inequivalent("e", "type", "topic", "fanout"));
         assertThat(
                 differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, false, true, true, "a", RoutingArguments.NONE)))
-                .isEqualTo(new RoutingChangeError.Inequivalent("e", "durable", true, false));
+                .isEqualTo(new RoutingTableUpdateError.Inequivalent("e", "durable", true, false));
         assertThat(
                 differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, true, true, true, "a", RoutingArguments.NONE)))
-                .isEqualTo(new RoutingChangeError.Inequivalent("e", "auto_delete", false, true));
+                .isEqualTo(new RoutingTableUpdateError.Inequivalent("e", "auto_delete", false, true));
         assertThat(
                 differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, true, false, true, "a", RoutingArguments.NONE)))
-                .isEqualTo(new RoutingChangeError.Inequivalent("e", "internal", false, true));
+                .isEqualTo(new RoutingTableUpdateError.Inequivalent("e", "internal", false, true));
         assertThat(
                 differenceTo(new ExchangeSpec("e", ExchangeType.TOPIC, true, false, false, "a", RoutingArguments.NONE)))
-                .isEqualTo(new RoutingChangeError.Inequivalent("e", "alternate-exchange", null, "a"));
+                .isEqualTo(new RoutingTableUpdateError.Inequivalent("e", "alternate-exchange", null, "a"));
     }
 
-    private RoutingChangeError differenceTo(ExchangeSpec spec) {
+    private RoutingTableUpdateError differenceTo(ExchangeSpec spec) {
         return refusal(to.table().declareExchange(spec));
     }
 
@@ -121,7 +121,7 @@ class RoutingTableTest {
     @Test
     void shouldDeleteOnlyIfUnusedWhenAsked() {
         to.exchange("e", ExchangeType.DIRECT).queues("q").bind("e", "q", "k");
-        assertThat(refusal(to.table().deleteExchange("e", true))).isEqualTo(new RoutingChangeError.InUse("e"));
+        assertThat(refusal(to.table().deleteExchange("e", true))).isEqualTo(new RoutingTableUpdateError.InUse("e"));
         to.unbind(Binding.toQueue("e", "q", "k"));
         assertThat(applied(to.table().deleteExchange("e", true)).table().exchange("e")).isNull();
     }
@@ -148,7 +148,7 @@ class RoutingTableTest {
         TestQueue queue = to.table().queue("q");
         assertUnchanged(to.table().addQueue("q", queue));
         assertThat(refusal(to.table().addQueue("q", new TestQueue("q"))))
-                .isEqualTo(new RoutingChangeError.QueueNameTaken("q"));
+                .isEqualTo(new RoutingTableUpdateError.QueueNameTaken("q"));
     }
 
     // Binding
@@ -158,11 +158,11 @@ class RoutingTableTest {
         to.queues("q");
         RoutingTable<TestQueue> table = to.table();
         assertThat(refusal(table.bind(Binding.toQueue("absent", "q", "k"))))
-                .isEqualTo(new RoutingChangeError.NoSuchExchange("absent"));
+                .isEqualTo(new RoutingTableUpdateError.NoSuchExchange("absent"));
         assertThat(refusal(table.bind(Binding.toQueue("amq.direct", "absent", "k"))))
-                .isEqualTo(new RoutingChangeError.NoSuchQueue("absent"));
+                .isEqualTo(new RoutingTableUpdateError.NoSuchQueue("absent"));
         assertThat(refusal(table.bind(Binding.toExchange("amq.direct", "absent", "k"))))
-                .isEqualTo(new RoutingChangeError.NoSuchExchange("absent"));
+                .isEqualTo(new RoutingTableUpdateError.NoSuchExchange("absent"));
     }
 
     @Test
@@ -208,7 +208,7 @@ class RoutingTableTest {
         assertThat(removed.table().queue("q")).isNull();
         assertThat(removed.table().bindingsToQueue("q")).isEmpty();
         assertThat(removed.table().exchange("amq.topic").bindingCount()).isZero();
-        assertThat(RoutingTableBuilder.route(removed.table(), "amq.direct", "k", HeaderSource.NONE))
+        assertThat(RoutingTableBuilder.route(removed.table(), "amq.direct", "k", MessageHeaderSupplier.NONE))
                 .containsExactly("r");
     }
 
@@ -347,21 +347,21 @@ class RoutingTableTest {
     }
 
     private List<String> route(String exchange, String key, String... extraKeys) {
-        RouteSet<TestQueue> out = new RouteSet<>();
-        to.table().route(to.table().exchange(exchange), key, List.of(extraKeys), HeaderSource.NONE, out);
+        TargetQueueSet<TestQueue> out = new TargetQueueSet<>();
+        to.table().route(to.table().exchange(exchange), key, List.of(extraKeys), MessageHeaderSupplier.NONE, out);
         return RoutingTableBuilder.names(out);
     }
 
     @Test
     void shouldAddUpRoutesUntilCleared() {
         to.queues("q", "r").bind("amq.direct", "q", "k").bind("amq.fanout", "q", "").bind("amq.fanout", "r", "");
-        RouteSet<TestQueue> out = new RouteSet<>();
-        to.table().route(to.table().exchange("amq.direct"), "k", HeaderSource.NONE, out);
-        to.table().route(to.table().exchange("amq.fanout"), "k", HeaderSource.NONE, out);
+        TargetQueueSet<TestQueue> out = new TargetQueueSet<>();
+        to.table().route(to.table().exchange("amq.direct"), "k", MessageHeaderSupplier.NONE, out);
+        to.table().route(to.table().exchange("amq.fanout"), "k", MessageHeaderSupplier.NONE, out);
         assertThat(RoutingTableBuilder.names(out)).containsExactlyInAnyOrder("q", "r");
         out.clear();
         assertThat(out.isEmpty()).isTrue();
-        to.table().route(to.table().exchange("amq.direct"), "k", HeaderSource.NONE, out);
+        to.table().route(to.table().exchange("amq.direct"), "k", MessageHeaderSupplier.NONE, out);
         assertThat(RoutingTableBuilder.names(out)).containsExactly("q");
     }
 
@@ -369,8 +369,8 @@ class RoutingTableTest {
     void shouldBeUsableAgainAfterHeadersCouldNotBeRead() {
         to.queues("q", "r").bindExchange("amq.fanout", "amq.match", "").bindExchange("amq.fanout", "amq.direct", "");
         to.bind("amq.match", "q", Map.of("a", 1)).bind("amq.direct", "r", "k");
-        RouteSet<TestQueue> out = new RouteSet<>();
-        HeaderSource broken = () -> {
+        TargetQueueSet<TestQueue> out = new TargetQueueSet<>();
+        MessageHeaderSupplier broken = () -> {
             throw new IllegalStateException("damaged");
         };
         assertThat(catchThrowable(
@@ -388,8 +388,8 @@ class RoutingTableTest {
         to.queues("q").bind("amq.direct", "q", "k");
         RoutingTable<TestQueue> before = to.table();
         to.removeQueue("q");
-        assertThat(RoutingTableBuilder.route(before, "amq.direct", "k", HeaderSource.NONE)).containsExactly("q");
-        assertThat(RoutingTableBuilder.route(before, "", "q", HeaderSource.NONE)).containsExactly("q");
+        assertThat(RoutingTableBuilder.route(before, "amq.direct", "k", MessageHeaderSupplier.NONE)).containsExactly("q");
+        assertThat(RoutingTableBuilder.route(before, "", "q", MessageHeaderSupplier.NONE)).containsExactly("q");
         assertThat(before.bindingsToQueue("q")).hasSize(1);
     }
 

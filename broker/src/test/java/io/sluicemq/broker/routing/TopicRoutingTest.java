@@ -119,8 +119,8 @@ class TopicRoutingTest {
         String[] words = new String[127];
         Arrays.fill(words, "x");
         String key = String.join(".", words);
-        RouteSet<TestQueue> out = new RouteSet<>();
-        to.table().route(to.table().exchange("amq.topic"), key, HeaderSource.NONE, out);
+        TargetQueueSet<TestQueue> out = new TargetQueueSet<>();
+        to.table().route(to.table().exchange("amq.topic"), key, MessageHeaderSupplier.NONE, out);
         assertThat(out.isEmpty()).isTrue();
         // 127 words times at most 240 nodes, each counted on entry and on exit.
         assertThat(out.topicMatcher().steps()).isLessThan(127 * 240 * 2);
@@ -133,8 +133,8 @@ class TopicRoutingTest {
         for (int i = 0; i < queues; i++) {
             to.queues("q" + i).bind("amq.topic", "q" + i, "#.x.#");
         }
-        RouteSet<TestQueue> out = new RouteSet<>();
-        to.table().route(to.table().exchange("amq.topic"), "x" + ".x".repeat(100), HeaderSource.NONE, out);
+        TargetQueueSet<TestQueue> out = new TargetQueueSet<>();
+        to.table().route(to.table().exchange("amq.topic"), "x" + ".x".repeat(100), MessageHeaderSupplier.NONE, out);
         assertThat(out.size()).isEqualTo(queues);
         assertThat(out.topicMatcher().steps()).isLessThan(queues + 10 * 101);
     }

@@ -258,7 +258,7 @@ public final class ReceiveCommand implements Callable<Integer> {
             case BODY -> InteractiveTerminal.isAttached()
                     ? TerminalEscaper.escape(new String(body, StandardCharsets.UTF_8)).getBytes(StandardCharsets.UTF_8)
                     : body;
-            case JSON -> JsonYamlCodec.line(ReceivedMessageJson.json(envelope, properties, body))
+            case JSON -> JsonYamlCodec.line(DeliveryToJsonConverter.json(envelope, properties, body))
                     .getBytes(StandardCharsets.UTF_8);
         };
         out.write(bytes);

@@ -10,7 +10,7 @@ import com.rabbitmq.client.ShutdownSignalException;
 import java.io.IOException;
 
 /** Generates load with the RabbitMQ Java client. Callbacks run on library threads, serialized per channel. */
-public final class Amqp091LoadClient implements LoadClient {
+public final class Amqp091LoadClient implements LoadGeneratorClient {
 
     private static final BasicProperties TRANSIENT =
             new BasicProperties.Builder().deliveryMode(1).build();

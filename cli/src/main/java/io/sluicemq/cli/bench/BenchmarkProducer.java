@@ -16,7 +16,7 @@ final class BenchmarkProducer implements Runnable {
     private final BenchmarkConfig plan;
     private final int index;
     private final FirstFailureRecorder failure;
-    private final LoadClient.Sender sender;
+    private final LoadGeneratorClient.Sender sender;
     private final long[] sequences;
     private final SingleWriterRecorder confirmMicros = LatencyHistogramFactory.recorder();
     private final ConfirmWindow confirms;
@@ -27,7 +27,7 @@ final class BenchmarkProducer implements Runnable {
     private long startNanos;
     private volatile boolean stopping;
 
-    BenchmarkProducer(BenchmarkConfig plan, int index, LoadClient client, FirstFailureRecorder failure)
+    BenchmarkProducer(BenchmarkConfig plan, int index, LoadGeneratorClient client, FirstFailureRecorder failure)
             throws BenchmarkException {
         this.plan = plan;
         this.index = index;
@@ -50,9 +50,9 @@ final class BenchmarkProducer implements Runnable {
         for (int i = BenchmarkPayloadHeader.BYTES; i < body.length; i++) {
             body[i] = (byte) i;
         }
-        SendSchedule schedule = plan.ratePerSecond() == 0
+        BenchmarkSendSchedule schedule = plan.ratePerSecond() == 0
                 ? null
-                : new SendSchedule(plan.ratePerSecond(), startNanos, index, plan.producers());
+                : new BenchmarkSendSchedule(plan.ratePerSecond(), startNanos, index, plan.producers());
         try {
             int target = 0;
             for (long n = 0; !stopping; n++) {

@@ -5,17 +5,17 @@ public enum BenchmarkProtocol {
     /** AMQP 0-9-1 with the RabbitMQ Java client. */
     AMQP091 {
         @Override
-        public LoadClient open(BenchmarkConfig plan, FirstFailureRecorder failure) throws BenchmarkException {
+        public LoadGeneratorClient open(BenchmarkConfig plan, FirstFailureRecorder failure) throws BenchmarkException {
             return new Amqp091LoadClient(plan, failure);
         }
     },
     /** AMQP 1.0 with Qpid JMS. */
     AMQP10 {
         @Override
-        public LoadClient open(BenchmarkConfig plan, FirstFailureRecorder failure) throws BenchmarkException {
+        public LoadGeneratorClient open(BenchmarkConfig plan, FirstFailureRecorder failure) throws BenchmarkException {
             return new JmsLoadClient(plan, failure);
         }
     };
 
-    public abstract LoadClient open(BenchmarkConfig plan, FirstFailureRecorder failure) throws BenchmarkException;
+    public abstract LoadGeneratorClient open(BenchmarkConfig plan, FirstFailureRecorder failure) throws BenchmarkException;
 }

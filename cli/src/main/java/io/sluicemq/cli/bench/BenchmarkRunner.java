@@ -17,7 +17,7 @@ public final class BenchmarkRunner {
     private static final long DRAIN_POLL_MILLIS = 20;
 
     private final BenchmarkConfig plan;
-    private final LoadClient.Factory factory;
+    private final LoadGeneratorClient.Factory factory;
     private final CountDownLatch ended = new CountDownLatch(1);
     private final FirstFailureRecorder failure = new FirstFailureRecorder(ended::countDown);
     private final ProcessUsageReader broker;
@@ -30,7 +30,7 @@ public final class BenchmarkRunner {
     private final Histogram confirmLatency = LatencyHistogramFactory.histogram();
     private final List<BenchmarkSample> samples = new ArrayList<>();
 
-    public BenchmarkRunner(BenchmarkConfig plan, LoadClient.Factory factory) {
+    public BenchmarkRunner(BenchmarkConfig plan, LoadGeneratorClient.Factory factory) {
         this.plan = plan;
         this.factory = factory;
         this.broker = new ProcessUsageReader(plan.brokerPids());
@@ -60,7 +60,7 @@ public final class BenchmarkRunner {
      */
     public BenchmarkResult run(Consumer<BenchmarkSample> live) throws BenchmarkException, InterruptedException {
         broker.read();
-        try (LoadClient client = factory.open(plan, failure)) {
+        try (LoadGeneratorClient client = factory.open(plan, failure)) {
             BenchmarkResult result;
             try {
                 client.declare();
@@ -83,7 +83,7 @@ public final class BenchmarkRunner {
     }
 
     /** A cleanup failure matters only for durable queues; the others are auto-deleted. */
-    private void deleteAfterFailure(LoadClient client, BenchmarkException first) {
+    private void deleteAfterFailure(LoadGeneratorClient client, BenchmarkException first) {
         try {
             client.delete();
         } catch (BenchmarkException second) {
@@ -93,7 +93,7 @@ public final class BenchmarkRunner {
         }
     }
 
-    private void connect(LoadClient client) throws BenchmarkException {
+    private void connect(LoadGeneratorClient client) throws BenchmarkException {
         for (int i = 0; i < plan.consumers(); i++) {
             BenchmarkConsumer subscriber = new BenchmarkConsumer(plan, i);
             subscribers.add(subscriber);
@@ -104,7 +104,7 @@ public final class BenchmarkRunner {
         }
     }
 
-    private BenchmarkResult load(LoadClient client, Consumer<BenchmarkSample> live)
+    private BenchmarkResult load(LoadGeneratorClient client, Consumer<BenchmarkSample> live)
             throws BenchmarkException, InterruptedException {
         CounterSnapshot start = read();
         for (BenchmarkProducer producer : producers) {
@@ -189,7 +189,7 @@ public final class BenchmarkRunner {
      *
      * @return false if draining stalled for three seconds
      */
-    private boolean drain(LoadClient client) throws BenchmarkException, InterruptedException {
+    private boolean drain(LoadGeneratorClient client) throws BenchmarkException, InterruptedException {
         producers.forEach(BenchmarkProducer::stop);
         long start = System.nanoTime();
         for (BenchmarkProducer producer : producers) {
@@ -217,7 +217,7 @@ public final class BenchmarkRunner {
         return true;
     }
 
-    private BenchmarkResult result(CounterSnapshot begin, CounterSnapshot end, boolean progressed, LoadClient client)
+    private BenchmarkResult result(CounterSnapshot begin, CounterSnapshot end, boolean progressed, LoadGeneratorClient client)
             throws BenchmarkException {
         CounterSnapshot drained = read();
         double seconds = end.secondsSince(begin);

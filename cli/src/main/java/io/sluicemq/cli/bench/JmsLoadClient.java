@@ -21,7 +21,7 @@ import org.apache.qpid.jms.JmsConnectionFactory;
  * Generates AMQP 1.0 load with asynchronous Qpid JMS sends. Callbacks run on library threads, serialized per session.
  * Queues are declared over AMQP 0-9-1 on the same port if possible; otherwise the broker must auto-create them.
  */
-public final class JmsLoadClient implements LoadClient {
+public final class JmsLoadClient implements LoadGeneratorClient {
 
     private static final int MAX_PREFETCH = 32_767;
 

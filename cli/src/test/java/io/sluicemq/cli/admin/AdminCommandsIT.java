@@ -85,7 +85,7 @@ class AdminCommandsIT {
                         new LimitsView("ring", -1, 10, -1),
                         2_048, 10, 2_048, 0, 0, 1, 0, List.of(), List.of()));
 
-        assertThat(run(new WhyCommand())).isZero();
+        assertThat(run(new WhyBlockedCommand())).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
                 "queue orders in virtual host /: 3 producers blocked",
@@ -112,8 +112,8 @@ class AdminCommandsIT {
     void shouldReportNoBlockedProducers() {
         respond();
 
-        assertThat(run(new WhyCommand())).isZero();
-        assertThat(run(new WhyCommand(), "orders")).isZero();
+        assertThat(run(new WhyBlockedCommand())).isZero();
+        assertThat(run(new WhyBlockedCommand(), "orders")).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
                 "No producer is blocked and no address is full.",
@@ -126,8 +126,8 @@ class AdminCommandsIT {
         var alarm = new ResourceAlarmView("messages take more memory than the budget of 19 MiB", 4_230);
         response.complete(new AddressReport(List.of(), 0, alarm).toJson());
 
-        assertThat(run(new WhyCommand())).isZero();
-        assertThat(run(new WhyCommand(), "orders")).isZero();
+        assertThat(run(new WhyBlockedCommand())).isZero();
+        assertThat(run(new WhyBlockedCommand(), "orders")).isZero();
 
         String shortage =
                 "Resource alarm: all producers blocked for 4.2 s: messages take more memory than the budget of"
@@ -149,7 +149,7 @@ class AdminCommandsIT {
                         new LimitsView("page", 1 << 20, 5, 1 << 30),
                         2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of()));
 
-        assertThat(run(new GetCommand(), "addresses")).isZero();
+        assertThat(run(new ListResourcesCommand(), "addresses")).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
                 "VHOST  ADDRESS  KIND     BYTES    LIMIT  MESSAGES  LIMIT  POLICY  BLOCKED  DROPPED  REJECTED",
@@ -166,7 +166,7 @@ class AdminCommandsIT {
                         "/", "b", "queue", UNLIMITED, 2 << 20, 1, 2 << 20, 0, 0, 0, 0, List.of(),
                         List.of()));
 
-        assertThat(run(new WhyCommand(), "a")).isZero();
+        assertThat(run(new WhyBlockedCommand(), "a")).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
                 "queue a in virtual host /: no producers blocked",
@@ -187,7 +187,7 @@ class AdminCommandsIT {
                 new LimitsView("block", -1, 1, -1),
                 10, 1, 10, 0, 0, 0, 0, many, List.of()));
 
-        assertThat(run(new WhyCommand())).isZero();
+        assertThat(run(new WhyBlockedCommand())).isZero();
 
         assertThat(out.toString().lines())
                 .startsWith("virtual host orders: 50 producers blocked")
@@ -201,7 +201,7 @@ class AdminCommandsIT {
         respond(new AddressView(
                 "/", "a", "queue", UNLIMITED, 5, 1, 5, 0, 0, 0, 0, List.of(), List.of()));
 
-        assertThat(run(new WhyCommand(), "-o", "json")).isZero();
+        assertThat(run(new WhyBlockedCommand(), "-o", "json")).isZero();
 
         JsonNode printed = JSON.readTree(out.toString());
         assertThat(printed.get("addresses").get(0).get("used_bytes").asInt()).isEqualTo(5);
@@ -217,7 +217,7 @@ class AdminCommandsIT {
                         new LimitsView("drop", 20 << 20, 1000, -1),
                         10 << 20, 1000, 10 << 20, 0, 0, 12, 0, List.of(), List.of()));
 
-        assertThat(run(new GetCommand(), "addresses")).isZero();
+        assertThat(run(new ListResourcesCommand(), "addresses")).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
                 "VHOST   ADDRESS    KIND         BYTES     LIMIT  MESSAGES  LIMIT  POLICY  BLOCKED  DROPPED  REJECTED",
@@ -229,7 +229,7 @@ class AdminCommandsIT {
     void shouldReportNoAddresses() {
         respond();
 
-        assertThat(run(new GetCommand(), "addresses")).isZero();
+        assertThat(run(new ListResourcesCommand(), "addresses")).isZero();
 
         assertThat(err.toString().lines()).containsExactly("No addresses found.");
     }
@@ -270,8 +270,8 @@ class AdminCommandsIT {
                 new IllegalStateException("this broker was started without a configuration file"));
         assertThat(run(new ReloadCommand())).isEqualTo(1);
         socket.close();
-        assertThat(run(new WhyCommand())).isEqualTo(1);
-        assertThat(execute(new WhyCommand(), "--data", directory + "/none")).isEqualTo(1);
+        assertThat(run(new WhyBlockedCommand())).isEqualTo(1);
+        assertThat(execute(new WhyBlockedCommand(), "--data", directory + "/none")).isEqualTo(1);
 
         assertThat(err.toString().lines()).containsExactly(
                 "reload: this broker was started without a configuration file",
@@ -282,10 +282,10 @@ class AdminCommandsIT {
 
     @Test
     void shouldExitWith2OnUsageError() {
-        assertThat(run(new WhyCommand(), "a", "b")).isEqualTo(2);
-        assertThat(run(new WhyCommand(), "-o", "xml")).isEqualTo(2);
-        assertThat(run(new GetCommand(), "addresses", "--all")).isEqualTo(2);
-        assertThat(run(new GetCommand(), "queues")).isEqualTo(2);
+        assertThat(run(new WhyBlockedCommand(), "a", "b")).isEqualTo(2);
+        assertThat(run(new WhyBlockedCommand(), "-o", "xml")).isEqualTo(2);
+        assertThat(run(new ListResourcesCommand(), "addresses", "--all")).isEqualTo(2);
+        assertThat(run(new ListResourcesCommand(), "queues")).isEqualTo(2);
         assertThat(requests).isEmpty();
     }
 

@@ -44,7 +44,7 @@ class BenchmarkRunnerIT {
     }
 
     /** Delivers and confirms synchronously; one message can be dropped or duplicated. */
-    private class Loopback implements LoadClient {
+    private class Loopback implements LoadGeneratorClient {
         private final int deliveriesOfOne;
         private BenchmarkConsumer subscriber;
         private int acknowledged;

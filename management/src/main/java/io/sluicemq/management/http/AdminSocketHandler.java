@@ -35,13 +35,13 @@ public final class AdminSocketHandler implements AdminSocket.Handler {
     private final AdminLogin login = new AdminLogin(
             UserPrincipal.named("local user", UserAccess.ALL), Optional.of(AdminRole.ADMINISTRATOR));
     private final BrokerAdmin broker;
-    private final FlowControlRoutes routes;
+    private final FlowControlHttpRoutes routes;
     private final IntSupplier reloadUsers;
 
     /** @param reloadUsers returns the user count, or throws IllegalArgumentException with one line per problem */
     public AdminSocketHandler(BrokerAdmin broker, ServerAdmin server, IntSupplier reloadUsers) {
         this.broker = broker;
-        this.routes = new FlowControlRoutes(broker, new BrokerSnapshotCache(broker), server);
+        this.routes = new FlowControlHttpRoutes(broker, new BrokerSnapshotCache(broker), server);
         this.reloadUsers = reloadUsers;
     }
 

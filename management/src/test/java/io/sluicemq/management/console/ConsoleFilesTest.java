@@ -23,19 +23,19 @@ class ConsoleFilesTest {
         try (Stream<Path> files = Files.walk(SOURCES)) {
             assertThat(files.filter(Files::isRegularFile).map(each -> SOURCES.relativize(each).toString()))
                     .containsExactlyInAnyOrderElementsOf(
-                            Stream.concat(Stream.of(ConsoleRoutes.INDEX), ConsoleRoutes.FILES.stream()).toList());
+                            Stream.concat(Stream.of(ConsoleHttpRoutes.INDEX), ConsoleHttpRoutes.FILES.stream()).toList());
         }
-        assertThat(ConsoleRoutes.routes()).extracting(HttpRoute::path).contains("/", "/console/app.js")
+        assertThat(ConsoleHttpRoutes.routes()).extracting(HttpRoute::path).contains("/", "/console/app.js")
                 .doesNotHaveDuplicates();
     }
 
     @Test
     void shouldResolveAllImports() {
-        for (String name : ConsoleRoutes.FILES.stream().filter(each -> each.endsWith(".js")).toList()) {
+        for (String name : ConsoleHttpRoutes.FILES.stream().filter(each -> each.endsWith(".js")).toList()) {
             Matcher imports = IMPORT.matcher(text(name));
             while (imports.find()) {
                 Path imported = Path.of(name).resolveSibling(imports.group(1)).normalize();
-                assertThat(ConsoleRoutes.FILES).as(name).contains(imported.toString());
+                assertThat(ConsoleHttpRoutes.FILES).as(name).contains(imported.toString());
             }
         }
     }
@@ -43,13 +43,13 @@ class ConsoleFilesTest {
     /** The Content Security Policy forbids inline code and string-to-markup conversion. */
     @Test
     void shouldComplyWithContentSecurityPolicy() {
-        for (String name : ConsoleRoutes.FILES) {
+        for (String name : ConsoleHttpRoutes.FILES) {
             assertThat(text(name)).as(name)
                     .doesNotContain("innerHTML", "outerHTML", "insertAdjacentHTML", "document.write", "eval(",
                             "DOMParser")
                     .doesNotContainPattern("https?://(?!www\\.w3\\.org/2000/svg)");
         }
-        assertThat(text(ConsoleRoutes.INDEX)).doesNotContain("<style", "style=", " on", "<script>");
+        assertThat(text(ConsoleHttpRoutes.INDEX)).doesNotContain("<style", "style=", " on", "<script>");
     }
 
     private static String text(String name) {

@@ -19,9 +19,9 @@ public final class ConfigException extends Exception {
     }
 
     private static List<ConfigProblem> sorted(List<ConfigProblem> problems) {
-        Comparator<ConfigProblem> byPlace = Comparator.comparingInt(problem -> problem.location().line());
+        Comparator<ConfigProblem> byLine = Comparator.comparingInt(problem -> problem.location().line());
         return problems.stream()
-                .sorted(byPlace.thenComparingInt(problem -> problem.location().column()))
+                .sorted(byLine.thenComparingInt(problem -> problem.location().column()))
                 .toList();
     }
 

@@ -1,7 +1,7 @@
 package io.sluicemq.server.data;
 
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.broker.recovery.BrokerStore;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.StorageConfig;
 import io.sluicemq.store.CorruptJournalException;
@@ -37,16 +37,16 @@ public final class JournalLoader {
      *
      * @throws DataDirectoryException if it is corrupt, has an unsupported format or refers to unknown virtual hosts
      */
-    public static BrokerStore open(
+    public static RecoveredBrokerState open(
             DataDirectory dir, StorageConfig config, List<String> virtualHosts, LimitsConfig limits)
             throws DataDirectoryException {
         Path path = dir.path().resolve(JOURNAL_DIRECTORY);
         String prefix = "cannot use the journal in " + path + ": ";
         long startNanos = System.nanoTime();
-        BrokerStore store;
+        RecoveredBrokerState store;
         try {
             Files.createDirectories(path);
-            store = BrokerStore.open(
+            store = RecoveredBrokerState.open(
                     new FileSystemDisk(path), options(config, limits), new ThreadWorkerScheduler("sluicemq-"));
         } catch (CorruptJournalException e) {
             throw new DataDirectoryException(e.getMessage() + "; nothing was changed", e);
@@ -91,7 +91,7 @@ public final class JournalLoader {
                 .withMaxRecordBytes(limits.maxMessageSize() + limits.frameMax() + MAX_RECORD_OVERHEAD_BYTES);
     }
 
-    private static void report(BrokerStore store, Path path, long nanos) {
+    private static void report(RecoveredBrokerState store, Path path, long nanos) {
         RecoveryReport found = store.report();
         LogEvent.JOURNAL_RECOVERED.log(LOG,
                 "Recovered journal {}: {} queues, {} messages; checkpoint at {}, replayed {} MiB in {} ms",

@@ -17,7 +17,7 @@ import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.security.ResourceNamePattern;
 import io.sluicemq.security.SaslAuthenticator;
 import io.sluicemq.security.User;
-import io.sluicemq.security.UserSnapshot;
+import io.sluicemq.security.UserAccountsSnapshot;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.UserConfig;
@@ -44,7 +44,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(UserRegistry.class);
 
-    private final SnapshotRef<UserSnapshot> published;
+    private final SnapshotRef<UserAccountsSnapshot> published;
     private final SaslAuthenticator authenticator;
     private final Runnable accessChanged;
     /** Replaced under this object's lock; read without it. */
@@ -71,7 +71,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
      * @param users the result of {@link #assemble}
      * @param accessChanged applies changed permissions to open connections
      */
-    public UserRegistry(ServerConfig config, UsersFileContents stored, UserSnapshot users, Runnable accessChanged) {
+    public UserRegistry(ServerConfig config, UsersFileContents stored, UserAccountsSnapshot users, Runnable accessChanged) {
         this.state = new UserSources(config.users(), stored, UserSources.fileOf(config));
         this.accessChanged = accessChanged;
         users.apply(users);
@@ -86,13 +86,13 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     }
 
     /** Combines configured and stored users; throws {@link IllegalArgumentException} for a duplicate name. */
-    public static UserSnapshot assemble(List<UserConfig> configured, UsersFileContents stored) {
+    public static UserAccountsSnapshot assemble(List<UserConfig> configured, UsersFileContents stored) {
         List<UserConfig> all = configured.isEmpty() && stored == null ? List.of(ServerConfig.GUEST) : configured;
         List<User> users = new ArrayList<>(all.stream().map(UserConfig::toUser).toList());
         if (stored != null) {
             stored.users().stream().map(StoredUser::toUser).forEach(users::add);
         }
-        return UserSnapshot.of(users, stored == null ? null : stored.decoySecret());
+        return UserAccountsSnapshot.of(users, stored == null ? null : stored.decoySecret());
     }
 
     public boolean hasOnlyGuest() {
@@ -101,7 +101,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     private void warnIfFileExposed() {
         try {
-            if (state.stored != null && state.file.isOpenToOthers()) {
+            if (state.stored != null && state.file.isAccessibleToOthers()) {
                 LogEvent.USERS_FILE_INSECURE.log(LOG,
                         "Users file {} contains password hashes and is accessible to other users; set mode 600",
                         state.file.path());
@@ -119,11 +119,11 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
      * @param now the contents of the users file, or null
      * @param all the result of {@link #assemble}
      */
-    public synchronized void replace(ServerConfig config, UsersFileContents now, UserSnapshot all, String actor) {
+    public synchronized void replace(ServerConfig config, UsersFileContents now, UserAccountsSnapshot all, String actor) {
         // Losing the users file must not re-enable guest.
         boolean lost = now == null && state.stored != null;
         UsersFileContents kept = lost ? UsersFileContents.empty() : now;
-        UserSnapshot users = lost ? assemble(config.users(), kept) : all;
+        UserAccountsSnapshot users = lost ? assemble(config.users(), kept) : all;
         auditChanges(kept, actor);
         if (!config.users().equals(state.configured)) {
             AuditLogger.logChange(LogEvent.USERS_CHANGED, actor, "configured users changed to: "
@@ -150,7 +150,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     }
 
     private void install(UsersFileContents now, String actor) {
-        UserSnapshot users;
+        UserAccountsSnapshot users;
         try {
             users = assemble(state.configured, now);
         } catch (IllegalArgumentException e) {
@@ -161,9 +161,9 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         publish(users);
     }
 
-    private void publish(UserSnapshot next) {
-        UserSnapshot before = published.get();
-        UserSnapshot users = next.inheritingFrom(before);
+    private void publish(UserAccountsSnapshot next) {
+        UserAccountsSnapshot before = published.get();
+        UserAccountsSnapshot users = next.inheritingFrom(before);
         published.publish(users);
         users.apply(before);
         accessChanged.run();

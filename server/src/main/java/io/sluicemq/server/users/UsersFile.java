@@ -98,7 +98,7 @@ public final class UsersFile {
     }
 
     /** Whether group or others can read or write the file; false on non-POSIX file systems. */
-    public boolean isOpenToOthers() throws IOException {
+    public boolean isAccessibleToOthers() throws IOException {
         if (!Files.getFileStore(path).supportsFileAttributeView("posix")) {
             return false;
         }

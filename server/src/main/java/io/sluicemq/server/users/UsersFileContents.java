@@ -1,6 +1,6 @@
 package io.sluicemq.server.users;
 
-import io.sluicemq.security.UserSnapshot;
+import io.sluicemq.security.UserAccountsSnapshot;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -19,7 +19,7 @@ public record UsersFileContents(byte[] decoySecret, List<StoredUser> users) {
     }
 
     static UsersFileContents empty() {
-        return new UsersFileContents(UserSnapshot.newDecoySecret(), List.of());
+        return new UsersFileContents(UserAccountsSnapshot.newDecoySecret(), List.of());
     }
 
     Optional<StoredUser> find(String name) {

@@ -77,11 +77,11 @@ class UsersFileTest {
     void shouldRestrictFileToOwner() throws Exception {
         file.change(users -> users.with(user("ann")));
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file.path()))).isEqualTo("rw-------");
-        assertThat(file.isOpenToOthers()).isFalse();
+        assertThat(file.isAccessibleToOthers()).isFalse();
         Files.setPosixFilePermissions(file.path(), PosixFilePermissions.fromString("rw-r-----"));
-        assertThat(file.isOpenToOthers()).isTrue();
+        assertThat(file.isAccessibleToOthers()).isTrue();
         file.change(users -> users.with(user("bob")));
-        assertThat(file.isOpenToOthers()).isFalse();
+        assertThat(file.isAccessibleToOthers()).isFalse();
     }
 
     @Test

@@ -1,13 +1,13 @@
 package io.sluicemq.store.sim;
 
-import io.sluicemq.store.WorkerScheduler;
+import io.sluicemq.store.JournalWorkerScheduler;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 
 /** Runs workers one step at a time on the test thread. */
-public final class ManualWorkerScheduler implements WorkerScheduler {
+public final class ManualWorkerScheduler implements JournalWorkerScheduler {
 
     private static final int MAX_STEPS = 1_000_000;
 

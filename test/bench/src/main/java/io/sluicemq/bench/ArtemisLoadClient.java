@@ -7,7 +7,7 @@ import io.sluicemq.cli.bench.BenchmarkException;
 import io.sluicemq.cli.bench.BenchmarkExchangeType;
 import io.sluicemq.cli.bench.ConfirmWindow;
 import io.sluicemq.cli.bench.FirstFailureRecorder;
-import io.sluicemq.cli.bench.LoadClient;
+import io.sluicemq.cli.bench.LoadGeneratorClient;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,7 +30,7 @@ import org.apache.activemq.artemis.api.core.client.SessionFailureListener;
  * Generates load over the Artemis Core protocol, equivalent to {@link io.sluicemq.cli.bench.Amqp091LoadClient}: asynchronous
  * confirmed sends and batched acknowledgements. Runs in its own process with the Artemis libraries.
  */
-public final class ArtemisLoadClient implements LoadClient {
+public final class ArtemisLoadClient implements LoadGeneratorClient {
 
     /** Upper bound of the per-message overhead that counts against the client's windows. */
     private static final int OVERHEAD_BYTES = 256;

@@ -1,6 +1,6 @@
 package io.sluicemq.campaign;
 
-import io.sluicemq.broker.flow.AddressState;
+import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SluiceMQ;

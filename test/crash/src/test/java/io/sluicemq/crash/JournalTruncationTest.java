@@ -7,7 +7,7 @@ import ch.qos.logback.classic.Logger;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ShutdownSignalException;
-import io.sluicemq.broker.recovery.BrokerStore;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.ThreadWorkerScheduler;
@@ -179,8 +179,8 @@ class JournalTruncationTest {
             boolean zeroed = i % 2 == 0;
             truncate(at, zeroed, files);
             long messages;
-            try (BrokerStore store =
-                    BrokerStore.open(new FileSystemDisk(segment.getParent()), OPTIONS,
+            try (RecoveredBrokerState store =
+                    RecoveredBrokerState.open(new FileSystemDisk(segment.getParent()), OPTIONS,
                             new ThreadWorkerScheduler("cut"))) {
                 messages = store.messages();
             }

@@ -13,7 +13,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.metrics.BrokerCounters;
-import io.sluicemq.broker.recovery.BrokerStore;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.store.JournalState;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.sim.ManualWorkerScheduler;
@@ -40,7 +40,7 @@ final class SimulatedBroker {
 
     final ManualLoopGroup loops;
     final ManualWorkerScheduler workers;
-    final BrokerStore store;
+    final RecoveredBrokerState store;
     final BrokerEngine engine;
     private final RandomGenerator random;
     private int names;
@@ -54,7 +54,7 @@ final class SimulatedBroker {
         loops = new ManualLoopGroup(plan.loops());
         loops.passTime(Math.max(0, nowNanos - loops.nanoTime()));
         workers = new ManualWorkerScheduler(loops::nanoTime);
-        store = BrokerStore.open(disk, plan.journal(), workers);
+        store = RecoveredBrokerState.open(disk, plan.journal(), workers);
         List<Loop> all = new ArrayList<>();
         for (int i = 0; i < plan.loops(); i++) {
             all.add(view.apply(loops.get(i)));

@@ -15,7 +15,7 @@ import io.sluicemq.api.Producer;
 import io.sluicemq.api.SessionListener;
 import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
-import io.sluicemq.broker.flow.CapacityRequest;
+import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
 import java.util.HashMap;

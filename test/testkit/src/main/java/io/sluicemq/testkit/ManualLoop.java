@@ -1,7 +1,7 @@
 package io.sluicemq.testkit;
 
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.LoopIteration;
+import io.sluicemq.base.DeferredLoopWork;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
 import java.util.Comparator;
@@ -20,7 +20,7 @@ public final class ManualLoop implements Loop {
 
     private final ManualLoopGroup loops;
     private final int index;
-    private final LoopIteration iteration;
+    private final DeferredLoopWork iteration;
     private final ArrayDeque<Runnable> tasks = new ArrayDeque<>();
     private final PriorityQueue<ManualTimer> timers = new PriorityQueue<>(
             Comparator.<ManualTimer>comparingLong(timer -> timer.deadline).thenComparingLong(timer -> timer.number));
@@ -31,7 +31,7 @@ public final class ManualLoop implements Loop {
     ManualLoop(ManualLoopGroup loops, int index) {
         this.loops = loops;
         this.index = index;
-        this.iteration = new LoopIteration(this, () -> endRequested = true, loops.failures());
+        this.iteration = new DeferredLoopWork(this, () -> endRequested = true, loops.failures());
     }
 
     public static ManualLoop single() {

@@ -1,7 +1,7 @@
 package io.sluicemq.testkit;
 
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.LoopIteration;
+import io.sluicemq.base.DeferredLoopWork;
 import io.sluicemq.base.TaskFailureHandler;
 import java.util.concurrent.LinkedBlockingQueue;
 
@@ -14,7 +14,7 @@ public final class ThreadLoop implements Loop {
     private final Thread thread;
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final LinkedBlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
-    private final LoopIteration iteration = new LoopIteration(this, () -> {}, failures);
+    private final DeferredLoopWork iteration = new DeferredLoopWork(this, () -> {}, failures);
 
     public ThreadLoop(int index) {
         this.index = index;

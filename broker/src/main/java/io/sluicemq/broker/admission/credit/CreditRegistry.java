@@ -2,7 +2,7 @@ package io.sluicemq.broker.admission.credit;
 
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.RoutingView;
-import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import java.util.IdentityHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;

@@ -14,14 +14,14 @@ import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.routing.RoutingTable;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Capacity reserved in advance for one producer, in every account of its {@link CreditPlan}. A publish covered by the
+ * Capacity reserved in advance for one producer, in every account of its {@link CreditAccountSet}. A publish covered by the
  * reservation does not touch the accounts. Owned by the session's loop.
  *
  * <p>A request takes free capacity. If there is none, a producer without credit blocks at a gate like a publish. A
@@ -68,7 +68,7 @@ public final class CreditReservation implements ProducerCredits {
     private final Message probe;
 
     private RoutingTable<QueueProxy> table;
-    private CreditPlan plan = new CreditPlan(RoutingResult.EMPTY, null);
+    private CreditAccountSet plan = new CreditAccountSet(RoutingResult.EMPTY, null);
     private boolean registered;
     /** The producer's credit; {@code reserved} of these messages are backed by capacity. */
     private int messages;
@@ -361,7 +361,7 @@ public final class CreditReservation implements ProducerCredits {
         int previous = wasEmpty ? messages : reserved;
         unreserve(reserved, bytes);
         messages -= previous;
-        plan = new CreditPlan(route, exchange);
+        plan = new CreditAccountSet(route, exchange);
         if (previous > 0) {
             int found = plan.isEmpty() ? previous : new CreditRequest(previous).reserveNow();
             messages += found;
@@ -561,7 +561,7 @@ public final class CreditReservation implements ProducerCredits {
     /** Requests capacity for as many messages as fit, and at least one. */
     private final class CreditRequest extends AdmissionRequest {
 
-        private final CreditPlan requestPlan = plan;
+        private final CreditAccountSet requestPlan = plan;
         private final int wanted;
         private final long each = bytesEach;
         /** The number of messages in the current attempt. */
@@ -608,11 +608,11 @@ public final class CreditReservation implements ProducerCredits {
         private boolean isAllNeeded() {
             QueueProxy[] targets = targets();
             for (int i = 0; i < targets.length; i++) {
-                if (!isReserved(i) || !CreditPlan.blocksProducers(targets[i].queue().account())) {
+                if (!isReserved(i) || !CreditAccountSet.blocksProducers(targets[i].queue().account())) {
                     return false;
                 }
             }
-            return requestPlan.reservedExchange() == null || CreditPlan.blocksProducers(requestPlan.reservedExchange());
+            return requestPlan.reservedExchange() == null || CreditAccountSet.blocksProducers(requestPlan.reservedExchange());
         }
 
         private int grantable(CapacityAccount.Grant pool) {

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.context;
 
-import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.queue.entry.QueueEntryOwner;
 
 /** The queue as its parts see it: its state and the broker's services, but none of its other parts. */

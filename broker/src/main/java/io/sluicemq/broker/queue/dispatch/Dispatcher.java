@@ -48,7 +48,7 @@ public final class Dispatcher {
     private final JournaledMessages journaled;
     private final PagedEntryMapper mapper;
     private final ArrayDeque<PendingGet> gets = new ArrayDeque<>(0);
-    private final DrainTracker drains = new DrainTracker(this);
+    private final ConsumerDrainTracker drains = new ConsumerDrainTracker(this);
     private SelectorScanner scanner;
     private QueuePager pager;
     private boolean dispatching;

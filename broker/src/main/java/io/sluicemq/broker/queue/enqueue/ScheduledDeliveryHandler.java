@@ -39,7 +39,7 @@ public final class ScheduledDeliveryHandler {
     private Consumer<ScheduledMessage> onDue;
     private Runnable onBatchEnd;
     private PriorityQueue<ScheduledMessage> heap;
-    private long arrivals;
+    private long nextArrivalOrder;
     private long sizeBytes;
     private long bodyBytes;
     private Loop.Timer timer;
@@ -95,7 +95,7 @@ public final class ScheduledDeliveryHandler {
         if (heap == null) {
             heap = new PriorityQueue<>();
         }
-        entry.arrivalOrder = arrivals++;
+        entry.arrivalOrder = nextArrivalOrder++;
         heap.add(entry);
         sizeBytes += entry.sizeBytes();
         bodyBytes += entry.bodyBytes;

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.index;
 
 import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageCharge;
+import io.sluicemq.api.MessageCapacityCharge;
 import java.nio.ByteBuffer;
 
 /** A message with a future delivery time; only an index entry if it is in the journal. */
@@ -23,13 +23,13 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
     /** Null if the message is in the journal. */
     public final Message message;
     /** Its charge to accounts other than the queue's; may be null. */
-    public final MessageCharge charge;
+    public final MessageCapacityCharge charge;
     public long arrivalOrder;
 
     public ScheduledMessage(
             int level, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
             long notBeforeMillis,
-            Message message, MessageCharge charge) {
+            Message message, MessageCapacityCharge charge) {
         this.level = level;
         this.location = location;
         this.share = share;

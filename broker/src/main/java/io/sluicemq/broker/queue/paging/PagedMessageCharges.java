@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.paging;
 
-import io.sluicemq.api.MessageCharge;
+import io.sluicemq.api.MessageCapacityCharge;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import org.agrona.collections.Long2ObjectHashMap;
@@ -10,21 +10,21 @@ import org.agrona.collections.Long2ObjectHashMap;
 final class PagedMessageCharges {
 
     /** Approximate heap size of a charge, its counter and its map slot. */
-    private static final long BYTES_EACH = 96;
+    private static final long ENTRY_BYTES = 96;
 
     private final Loop loop;
-    private Long2ObjectHashMap<MessageCharge> charges;
+    private Long2ObjectHashMap<MessageCapacityCharge> charges;
 
     PagedMessageCharges(Loop loop) {
         this.loop = loop;
     }
 
     long bytes() {
-        return charges == null ? 0 : BYTES_EACH * charges.size();
+        return charges == null ? 0 : ENTRY_BYTES * charges.size();
     }
 
     /** Ignores a null charge. */
-    void put(long position, MessageCharge charge) {
+    void put(long position, MessageCapacityCharge charge) {
         if (charge != null) {
             if (charges == null) {
                 charges = new Long2ObjectHashMap<>();
@@ -34,11 +34,11 @@ final class PagedMessageCharges {
     }
 
     /** Removes and returns a message's charge, or null. */
-    MessageCharge take(long position) {
+    MessageCapacityCharge take(long position) {
         if (charges == null) {
             return null;
         }
-        MessageCharge taken = charges.remove(position);
+        MessageCapacityCharge taken = charges.remove(position);
         if (charges.isEmpty()) {
             charges = null;
         }
@@ -47,7 +47,7 @@ final class PagedMessageCharges {
 
     void releaseAll() {
         if (charges != null) {
-            Long2ObjectHashMap<MessageCharge> all = charges;
+            Long2ObjectHashMap<MessageCapacityCharge> all = charges;
             charges = null;
             all.values().forEach(charge -> charge.onRemoved(loop));
         }

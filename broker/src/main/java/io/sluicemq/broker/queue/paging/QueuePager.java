@@ -2,7 +2,7 @@ package io.sluicemq.broker.queue.paging;
 
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageCharge;
+import io.sluicemq.api.MessageCapacityCharge;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -649,7 +649,7 @@ public final class QueuePager implements PagedMessageExpiry {
         int headerBytes = index.firstHeaderBytes();
         int bodyBytes = index.firstBodyBytes();
         long expires = index.firstExpiresAt();
-        MessageCharge charge;
+        MessageCapacityCharge charge;
         if (position == QueueEntry.NOT_JOURNALED) {
             charge = index.firstMessage().charge();
             queue.memory().release(index.firstMessage());
@@ -757,10 +757,10 @@ public final class QueuePager implements PagedMessageExpiry {
         private final int share;
         private final int sizeBytes;
         private final Message message;
-        private final MessageCharge charge;
+        private final MessageCapacityCharge charge;
         private long readPosition;
 
-        ExpiredPagedMessage(long location, int share, int sizeBytes, Message message, MessageCharge charge) {
+        ExpiredPagedMessage(long location, int share, int sizeBytes, Message message, MessageCapacityCharge charge) {
             this.position = PagedIndex.position(location);
             this.isTransient = PagedIndex.isTransient(location);
             this.share = share;

@@ -3,10 +3,10 @@ package io.sluicemq.broker.queue.pending;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageCharge;
+import io.sluicemq.api.MessageCapacityCharge;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
 import io.sluicemq.broker.queue.consumer.UndeliverableHereIndex;
 import io.sluicemq.broker.queue.context.QueueContext;
@@ -100,7 +100,7 @@ public final class DequeueHandler {
     }
 
     /** Releases one message from the queue's account and from {@code charge}, which may be null. */
-    public void releaseAccounts(int sizeBytes, MessageCharge charge) {
+    public void releaseAccounts(int sizeBytes, MessageCapacityCharge charge) {
         account.release(loop, sizeBytes, 1);
         if (charge != null) {
             charge.onRemoved(loop);

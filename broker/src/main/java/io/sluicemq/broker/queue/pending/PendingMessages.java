@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.pending;
 
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.flow.CapacityAccount;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.queue.consumer.MessageGroups;
 import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -29,7 +29,7 @@ public final class PendingMessages {
         this.groups = groups;
         this.throttle = throttle;
         this.account = queue.account();
-        account.gate().drainedWhen(() -> ready.size() == 0);
+        account.gate().setDrainedCondition(() -> ready.size() == 0);
     }
 
     public long bodyBytes() {

@@ -95,7 +95,7 @@ public final class ProducerThrottle {
         // A long queue need not drain faster than one at the high watermark.
         int needed = Math.min(readyAtStart, HIGH_MESSAGES) / 8;
         if (dequeued < needed) {
-            giveUp();
+            abandonThrottling();
         } else {
             scheduleCheck(needed * CHECK_NANOS / FIRST_CHECK_NANOS);
         }
@@ -105,7 +105,7 @@ public final class ProducerThrottle {
         long dequeuedBefore = dequeued;
         timer = loop.schedule(CHECK_NANOS, () -> {
             if (dequeued - dequeuedBefore < needed) {
-                giveUp();
+                abandonThrottling();
             } else if (loop.nanoTime() - sinceNanos >= MAX_THROTTLE_NANOS) {
                 // Consumers are fast but the backlog is long: release the producers briefly.
                 backOff(MIN_BACKOFF_NANOS);
@@ -115,7 +115,7 @@ public final class ProducerThrottle {
         });
     }
 
-    private void giveUp() {
+    private void abandonThrottling() {
         backOff(backoffNanos);
         backoffNanos = Math.min(2 * backoffNanos, MAX_BACKOFF_NANOS);
     }

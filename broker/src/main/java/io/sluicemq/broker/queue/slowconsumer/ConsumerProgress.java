@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
-import io.sluicemq.broker.flow.SlowConsumerSettings;
+import io.sluicemq.broker.capacity.SlowConsumerSettings;
 import io.sluicemq.broker.queue.entry.ConsumerActivityListener;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.index.ReadyMessages;

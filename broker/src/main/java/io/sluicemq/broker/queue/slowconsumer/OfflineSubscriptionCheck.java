@@ -2,7 +2,7 @@ package io.sluicemq.broker.queue.slowconsumer;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.flow.SlowConsumerSettings;
+import io.sluicemq.broker.capacity.SlowConsumerSettings;
 import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.ReadyMessages;

@@ -3,10 +3,10 @@ package io.sluicemq.broker.queue.slowconsumer;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.flow.CapacityAccount;
-import io.sluicemq.broker.flow.EffectiveQueueLimits;
-import io.sluicemq.broker.flow.SlowConsumerPolicy;
-import io.sluicemq.broker.flow.SlowConsumerSettings;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.EffectiveQueueLimits;
+import io.sluicemq.broker.capacity.SlowConsumerPolicy;
+import io.sluicemq.broker.capacity.SlowConsumerSettings;
 import io.sluicemq.broker.queue.consumer.MessageGroups;
 import io.sluicemq.broker.queue.consumer.QueueConsumers;
 import io.sluicemq.broker.queue.context.QueueContext;
@@ -54,7 +54,7 @@ public final class SlowConsumerDetector {
     private SubscriptionKind kind = SubscriptionKind.NONE;
     private long checkedNanos;
     private long periodNanos;
-    private long arrivedBefore;
+    private long enqueuedBefore;
     private long arrived;
     /** Number of unfiltered consumers that share the queue. */
     private long sharing;
@@ -99,7 +99,7 @@ public final class SlowConsumerDetector {
         settings = next;
         limits.rule(next);
         checkedNanos = loop.nanoTime();
-        arrivedBefore = arrivals();
+        enqueuedBefore = enqueuedCount();
         for (QueueConsumer consumer : consumers.all()) {
             onConsumerAdded(consumer);
         }
@@ -196,9 +196,9 @@ public final class SlowConsumerDetector {
         long now = loop.nanoTime();
         periodNanos = Math.max(1, now - checkedNanos);
         checkedNanos = now;
-        long all = arrivals();
-        arrived = all - arrivedBefore;
-        arrivedBefore = all;
+        long all = enqueuedCount();
+        arrived = all - enqueuedBefore;
+        enqueuedBefore = all;
         sharing = sharing();
         findOldest();
         for (QueueConsumer consumer : new ArrayList<>(consumers.all())) {
@@ -234,7 +234,7 @@ public final class SlowConsumerDetector {
         }
     }
 
-    private long arrivals() {
+    private long enqueuedCount() {
         long sum = 0;
         for (int level = 0; level < ready.levels(); level++) {
             sum += ready.nextSequence(level);

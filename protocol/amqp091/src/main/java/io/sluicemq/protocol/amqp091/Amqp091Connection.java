@@ -522,7 +522,7 @@ final class Amqp091Connection implements ProtocolEngine, SessionListener, FrameH
 
     /** Whether the broker is restricting reads, in which case the client must not be timed out. */
     boolean readingPaused() {
-        return !transport.isReading() || parkedPublishes.slowsReading();
+        return !transport.isReading() || parkedPublishes.isThrottlingReads();
     }
 
     void onChannelDrained() {
@@ -846,7 +846,7 @@ final class Amqp091Connection implements ProtocolEngine, SessionListener, FrameH
         if (session == null) {
             onSessionClosed();
         } else {
-            session.close(CallbackFactory.always(this::onSessionClosed));
+            session.close(NoOpCallbackFactory.always(this::onSessionClosed));
         }
     }
 

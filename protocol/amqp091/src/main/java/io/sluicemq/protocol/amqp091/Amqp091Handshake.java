@@ -218,7 +218,7 @@ final class Amqp091Handshake {
                             step = Step.DONE;
                             connection.onOpened(session);
                         },
-                        session -> session.close(CallbackFactory.always(() -> {})),
+                        session -> session.close(NoOpCallbackFactory.always(() -> {})),
                         error -> connection.fail(openFault(error))));
     }
 

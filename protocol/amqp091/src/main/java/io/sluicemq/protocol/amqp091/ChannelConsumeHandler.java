@@ -376,7 +376,7 @@ final class ChannelConsumeHandler {
 
     /** Converts a message from another protocol; returns null if no conversion is needed. */
     private ConvertedMessageContent converted(Delivery delivery) {
-        return delivery.message().format() == Amqp091Format.INSTANCE
+        return delivery.message().format() == Amqp091MessageFormat.INSTANCE
                 ? null
                 : ConvertedMessageContent.of(delivery, connection.peer().qpidJms());
     }

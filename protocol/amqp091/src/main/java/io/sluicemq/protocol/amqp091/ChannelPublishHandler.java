@@ -269,7 +269,7 @@ final class ChannelPublishHandler {
         }
         BasicProperties properties = metadata.properties();
         Message message = new Message(
-                Amqp091Format.INSTANCE,
+                Amqp091MessageFormat.INSTANCE,
                 exchange.value(),
                 routingKey.value(),
                 metadata.ccKeys(),

@@ -89,7 +89,7 @@ final class ParkedPublishLimiter {
     }
 
     /** Whether reads are restricted, in which case the client must not be timed out. */
-    boolean slowsReading() {
+    boolean isThrottlingReads() {
         return switch (readState) {
             case NORMAL -> false;
             case STOPPED -> true;

@@ -66,7 +66,7 @@ class ChannelPublishHandlerTest {
         assertThat(message.priority()).isEqualTo(7);
         assertThat(message.ttlMillis()).isEqualTo(Message.NO_TTL);
         assertThat(message.publisher()).isSameAs(broker);
-        assertThat(message.format()).isSameAs(Amqp091Format.INSTANCE);
+        assertThat(message.format()).isSameAs(Amqp091MessageFormat.INSTANCE);
         assertThat(message.headers()).isEqualTo(java.util.Map.of("k", "v"));
     }
 
@@ -247,7 +247,7 @@ class ChannelPublishHandlerTest {
     void shouldReadTheExpirationAsATimeToLive() {
         publish(properties(BasicProperty.EXPIRATION, "60000"));
         assertThat(published().ttlMillis()).isEqualTo(60_000);
-        assertThat(Amqp091Format.INSTANCE.originalExpiration(published())).isEqualTo("60000");
+        assertThat(Amqp091MessageFormat.INSTANCE.originalExpiration(published())).isEqualTo("60000");
     }
 
     /** RabbitMQ: a time-to-live may exceed 2^31 ms. */

@@ -511,7 +511,7 @@ final class StubBrokerSession implements Broker, BrokerSession {
 
     static Message message(String body, byte[] properties) {
         return new Message(
-                Amqp091Format.INSTANCE,
+                Amqp091MessageFormat.INSTANCE,
                 "ex",
                 "key",
                 List.of(),

@@ -11,7 +11,7 @@ import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
-import io.sluicemq.broker.flow.AddressSettings;
+import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.protocol.amqp10.terminus.TerminusOptions;
 import io.sluicemq.testkit.ManualLoop;

@@ -3,9 +3,9 @@ package io.sluicemq.protocol.amqp10;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.ConsumerTarget.DisconnectScope;
-import io.sluicemq.broker.flow.AddressSettings;
-import io.sluicemq.broker.flow.SlowConsumerPolicy;
-import io.sluicemq.broker.flow.SlowConsumerSettings;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.capacity.SlowConsumerPolicy;
+import io.sluicemq.broker.capacity.SlowConsumerSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import java.util.List;
 import java.util.Map;

@@ -2,8 +2,8 @@ package io.sluicemq.campaign.full;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
-import io.sluicemq.broker.flow.AddressFullPolicy;
-import io.sluicemq.broker.flow.AddressState;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.campaign.full.FullSpeedPublisher.Mode;

@@ -2,7 +2,7 @@ package io.sluicemq.campaign.slow;
 
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.broker.flow.SlowConsumerPolicy;
+import io.sluicemq.broker.capacity.SlowConsumerPolicy;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.server.SlowConsumerOptions;

@@ -14,7 +14,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
 import com.rabbitmq.client.SocketConfigurators;
-import io.sluicemq.broker.flow.AddressState;
+import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.campaign.BrokerResourceCounts;
 import io.sluicemq.campaign.BrokerUnderTest;

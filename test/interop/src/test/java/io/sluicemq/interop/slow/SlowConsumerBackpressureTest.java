@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Delivery;
-import io.sluicemq.broker.flow.SlowConsumerPolicy;
+import io.sluicemq.broker.capacity.SlowConsumerPolicy;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.hostile.Amqp10HostileClient;

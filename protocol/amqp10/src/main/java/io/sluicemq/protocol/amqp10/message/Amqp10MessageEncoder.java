@@ -73,10 +73,10 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
         body = message.body();
         bodyFrom = 0;
         bodyTo = body.length;
-        int header = head.length > 0 && EncodedValueReader.section(head, 0) == SectionCode.HEADER
+        int header = head.length > 0 && EncodedValueReader.section(head, 0) == MessageSectionCode.HEADER
                 ? EncodedValueReader.end(head, 1)
                 : -1;
-        int priorityAt = header < 0 ? -1 : EncodedValueReader.field(head, header, SectionCode.PRIORITY);
+        int priorityAt = header < 0 ? -1 : EncodedValueReader.field(head, header, MessageSectionCode.PRIORITY);
         header(delivery, priorityAt < 0 ? -1 : message.priority(), nowMillis);
         headFrom = header < 0 ? 0 : EncodedValueReader.end(head, header);
         if (!message.deaths().isEmpty()) {
@@ -89,7 +89,7 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
         long ttl = remainingTtlMillis(delivery, nowMillis);
         int count = delivery.deliveryCount();
         int fields = count > 0 ? 5 : 4;
-        prefix.section(SectionCode.HEADER).octet(TypeCode.LIST_8).octet(0).octet(fields);
+        prefix.section(MessageSectionCode.HEADER).octet(Amqp10TypeCode.LIST_8).octet(0).octet(fields);
         int start = prefix.length();
         prefix.bool(delivery.message().durable());
         if (priority < 0) {
@@ -101,7 +101,7 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
             prefix.nullValue();
         } else {
             // Use a fixed width so that the encoded length does not depend on the current time.
-            prefix.octet(TypeCode.UINT).fourOctets((int) ttl);
+            prefix.octet(Amqp10TypeCode.UINT).fourOctets((int) ttl);
         }
         prefix.bool(!delivery.acquiredBefore() && count == 0);
         if (count > 0) {
@@ -124,18 +124,18 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
     private void addDeaths(Message message) {
         int at = headFrom;
         int annotations = -1;
-        if (at < headTo && EncodedValueReader.section(head, at) == SectionCode.MESSAGE_ANNOTATIONS) {
+        if (at < headTo && EncodedValueReader.section(head, at) == MessageSectionCode.MESSAGE_ANNOTATIONS) {
             annotations = EncodedValueReader.end(head, at + 1);
             at = EncodedValueReader.end(head, annotations);
         }
-        prefix.section(SectionCode.MESSAGE_ANNOTATIONS);
-        int map = prefix.open(TypeCode.MAP_32);
+        prefix.section(MessageSectionCode.MESSAGE_ANNOTATIONS);
+        int map = prefix.open(Amqp10TypeCode.MAP_32);
         int kept = annotations < 0 ? 0 : keepAnnotations(annotations);
         prefix.close(map, kept + DeadLetterAnnotations.write(prefix, message.deaths()));
         headFrom = at;
-        if (at < headTo && EncodedValueReader.section(head, at) == SectionCode.PROPERTIES) {
+        if (at < headTo && EncodedValueReader.section(head, at) == MessageSectionCode.PROPERTIES) {
             int properties = EncodedValueReader.end(head, at + 1);
-            if (EncodedValueReader.field(head, properties, SectionCode.ABSOLUTE_EXPIRY_TIME) >= 0) {
+            if (EncodedValueReader.field(head, properties, MessageSectionCode.ABSOLUTE_EXPIRY_TIME) >= 0) {
                 withoutExpiry(properties);
                 headFrom = EncodedValueReader.end(head, properties);
             }
@@ -157,13 +157,13 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
     }
 
     private void withoutExpiry(int properties) {
-        prefix.section(SectionCode.PROPERTIES);
-        int list = prefix.open(TypeCode.LIST_32);
+        prefix.section(MessageSectionCode.PROPERTIES);
+        int list = prefix.open(Amqp10TypeCode.LIST_32);
         int items = EncodedValueReader.items(head, properties);
         int at = EncodedValueReader.firstItem(head, properties);
         for (int i = 0; i < items; i++) {
             int end = EncodedValueReader.end(head, at);
-            if (i == SectionCode.ABSOLUTE_EXPIRY_TIME) {
+            if (i == MessageSectionCode.ABSOLUTE_EXPIRY_TIME) {
                 prefix.nullValue();
             } else {
                 prefix.copy(head, at, end);

@@ -24,7 +24,7 @@ public final class Amqp10MessageFormat implements MessageFormat {
 
     @Override
     public Map<String, Object> headers(Message message) {
-        int map = EncodedValueReader.findSection(message.header(), SectionCode.APPLICATION_PROPERTIES);
+        int map = EncodedValueReader.findSection(message.header(), MessageSectionCode.APPLICATION_PROPERTIES);
         return map < 0 ? Map.of() : Amqp10ValueDecoder.decodeMap(message.header(), map);
     }
 
@@ -32,22 +32,22 @@ public final class Amqp10MessageFormat implements MessageFormat {
     public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
         byte[] header = message.header();
         return DeadLetterAnnotations.read(header,
-                EncodedValueReader.findSection(header, SectionCode.MESSAGE_ANNOTATIONS));
+                EncodedValueReader.findSection(header, MessageSectionCode.MESSAGE_ANNOTATIONS));
     }
 
     @Override
     public String originalExpiration(Message message) {
         byte[] header = message.header();
-        int list = EncodedValueReader.findSection(header, SectionCode.HEADER);
-        int at = list < 0 ? -1 : EncodedValueReader.field(header, list, SectionCode.TTL);
+        int list = EncodedValueReader.findSection(header, MessageSectionCode.HEADER);
+        int at = list < 0 ? -1 : EncodedValueReader.field(header, list, MessageSectionCode.TTL);
         return at < 0 ? null : Long.toString(EncodedValueReader.integer(header, at));
     }
 
     @Override
     public String group(Message message) {
         byte[] header = message.header();
-        int list = EncodedValueReader.findSection(header, SectionCode.PROPERTIES);
-        int at = list < 0 ? -1 : EncodedValueReader.field(header, list, SectionCode.GROUP_ID);
+        int list = EncodedValueReader.findSection(header, MessageSectionCode.PROPERTIES);
+        int at = list < 0 ? -1 : EncodedValueReader.field(header, list, MessageSectionCode.GROUP_ID);
         return at < 0 ? null : EncodedValueReader.text(header, at);
     }
 

@@ -31,7 +31,7 @@ public final class Amqp10MessageParser {
     private static final byte[] NO_BYTES = {};
 
     private final EncodedValueValidator validator = new EncodedValueValidator();
-    private final int[] properties = new int[SectionCode.PROPERTIES_FIELDS];
+    private final int[] properties = new int[MessageSectionCode.PROPERTIES_FIELDS];
     private byte[] bytes = NO_BYTES;
     private int from;
     private int to;
@@ -69,7 +69,7 @@ public final class Amqp10MessageParser {
     Amqp10MessageParser read(byte[] head, int headLength, byte[] body, int bodyLength)
             throws MalformedMessageException {
         begin(body, 0, bodyLength);
-        scan(SectionCode.APPLICATION_PROPERTIES);
+        scan(MessageSectionCode.APPLICATION_PROPERTIES);
         boolean withBody = hasBody;
         begin(head, 0, headLength);
         scan(0);
@@ -113,12 +113,12 @@ public final class Amqp10MessageParser {
         while (at < to) {
             int section = validator.section(at);
             checkOrder(last, section);
-            if (section >= SectionCode.DATA && bodyFrom == to) {
+            if (section >= MessageSectionCode.DATA && bodyFrom == to) {
                 bodyFrom = at;
-                hasBody = SectionCode.isBody(section);
+                hasBody = MessageSectionCode.isBody(section);
             }
             int end = sectionEnd(section, validator.sectionValue(at));
-            if (section == SectionCode.DELIVERY_ANNOTATIONS) {
+            if (section == MessageSectionCode.DELIVERY_ANNOTATIONS) {
                 deliveryAnnotationsFrom = at;
                 deliveryAnnotationsTo = end;
             }
@@ -129,27 +129,27 @@ public final class Amqp10MessageParser {
 
     /** §3.2: sections are ordered, only data and amqp-sequence may repeat, and body types cannot be mixed. */
     private static void checkOrder(int last, int section) throws MalformedMessageException {
-        boolean repeated = section == last && (section == SectionCode.DATA || section == SectionCode.AMQP_SEQUENCE);
+        boolean repeated = section == last && (section == MessageSectionCode.DATA || section == MessageSectionCode.AMQP_SEQUENCE);
         if (section <= last && !repeated) {
             throw new MalformedMessageException(
-                    "message section " + SectionCode.name(section) + " must not follow " + SectionCode.name(last));
+                    "message section " + MessageSectionCode.name(section) + " must not follow " + MessageSectionCode.name(last));
         }
-        if (!repeated && SectionCode.isBody(section) && SectionCode.isBody(last)) {
+        if (!repeated && MessageSectionCode.isBody(section) && MessageSectionCode.isBody(last)) {
             throw new MalformedMessageException(
-                    "message body has both " + SectionCode.name(last) + " and " + SectionCode.name(section));
+                    "message body has both " + MessageSectionCode.name(last) + " and " + MessageSectionCode.name(section));
         }
     }
 
     private int sectionEnd(int section, int value) throws MalformedMessageException {
         return switch (section) {
-            case SectionCode.HEADER -> header(value);
-            case SectionCode.PROPERTIES -> properties(value);
-            case SectionCode.DELIVERY_ANNOTATIONS, SectionCode.MESSAGE_ANNOTATIONS, SectionCode.FOOTER ->
+            case MessageSectionCode.HEADER -> header(value);
+            case MessageSectionCode.PROPERTIES -> properties(value);
+            case MessageSectionCode.DELIVERY_ANNOTATIONS, MessageSectionCode.MESSAGE_ANNOTATIONS, MessageSectionCode.FOOTER ->
                 annotations(section, value);
-            case SectionCode.APPLICATION_PROPERTIES -> applicationProperties(value);
-            case SectionCode.DATA -> validator.binaryEnd(value);
-            case SectionCode.AMQP_SEQUENCE -> validator.listEnd(value);
-            case SectionCode.AMQP_VALUE -> validator.end(value);
+            case MessageSectionCode.APPLICATION_PROPERTIES -> applicationProperties(value);
+            case MessageSectionCode.DATA -> validator.binaryEnd(value);
+            case MessageSectionCode.AMQP_SEQUENCE -> validator.listEnd(value);
+            case MessageSectionCode.AMQP_VALUE -> validator.end(value);
             default -> throw new IllegalArgumentException("unknown message section code");
         };
     }
@@ -157,14 +157,14 @@ public final class Amqp10MessageParser {
     private int header(int list) throws MalformedMessageException {
         int end = validator.outerEnd(list, false);
         int items = EncodedValueReader.items(bytes, list);
-        if (items > SectionCode.HEADER_FIELDS) {
+        if (items > MessageSectionCode.HEADER_FIELDS) {
             throw new MalformedMessageException("message header has too many fields: " + items);
         }
         int at = EncodedValueReader.firstItem(bytes, list);
         for (int i = 0; i < items; i++) {
             int next = validator.itemEnd(at, end);
             int code = EncodedValueReader.code(bytes, at);
-            if (code != TypeCode.NULL) {
+            if (code != Amqp10TypeCode.NULL) {
                 headerField(i, code, at);
             }
             at = next;
@@ -175,18 +175,18 @@ public final class Amqp10MessageParser {
 
     private void headerField(int field, int code, int at) throws MalformedMessageException {
         boolean valid = switch (field) {
-            case SectionCode.DURABLE, SectionCode.FIRST_ACQUIRER -> TypeCode.isBoolean(code);
-            case SectionCode.PRIORITY -> code == TypeCode.UBYTE;
-            default -> TypeCode.isUint(code);
+            case MessageSectionCode.DURABLE, MessageSectionCode.FIRST_ACQUIRER -> Amqp10TypeCode.isBoolean(code);
+            case MessageSectionCode.PRIORITY -> code == Amqp10TypeCode.UBYTE;
+            default -> Amqp10TypeCode.isUint(code);
         };
         if (!valid) {
             throw wrongType("header", field);
         }
         switch (field) {
-            case SectionCode.DURABLE -> durable = EncodedValueReader.bool(bytes, at);
-            case SectionCode.PRIORITY -> priority = (int) EncodedValueReader.integer(bytes, at);
-            case SectionCode.TTL -> ttlMillis = EncodedValueReader.integer(bytes, at);
-            case SectionCode.DELIVERY_COUNT -> deliveryCount = EncodedValueReader.integer(bytes, at);
+            case MessageSectionCode.DURABLE -> durable = EncodedValueReader.bool(bytes, at);
+            case MessageSectionCode.PRIORITY -> priority = (int) EncodedValueReader.integer(bytes, at);
+            case MessageSectionCode.TTL -> ttlMillis = EncodedValueReader.integer(bytes, at);
+            case MessageSectionCode.DELIVERY_COUNT -> deliveryCount = EncodedValueReader.integer(bytes, at);
             default -> { /* the broker sets first-acquirer itself */ }
         }
     }
@@ -199,14 +199,14 @@ public final class Amqp10MessageParser {
     private int properties(int list) throws MalformedMessageException {
         int end = validator.outerEnd(list, false);
         int items = EncodedValueReader.items(bytes, list);
-        if (items > SectionCode.PROPERTIES_FIELDS) {
+        if (items > MessageSectionCode.PROPERTIES_FIELDS) {
             throw new MalformedMessageException("message properties have too many fields: " + items);
         }
         int at = EncodedValueReader.firstItem(bytes, list);
         for (int i = 0; i < items; i++) {
             int next = validator.itemEnd(at, end);
             int code = EncodedValueReader.code(bytes, at);
-            if (code != TypeCode.NULL) {
+            if (code != Amqp10TypeCode.NULL) {
                 if (!fitsProperty(i, code)) {
                     throw wrongType("properties", i);
                 }
@@ -220,13 +220,13 @@ public final class Amqp10MessageParser {
 
     private static boolean fitsProperty(int field, int code) {
         return switch (field) {
-            case SectionCode.MESSAGE_ID, SectionCode.CORRELATION_ID ->
-                TypeCode.isString(code) || TypeCode.isUlong(code) || code == TypeCode.UUID || TypeCode.isBinary(code);
-            case SectionCode.USER_ID -> TypeCode.isBinary(code);
-            case SectionCode.CONTENT_TYPE, SectionCode.CONTENT_ENCODING -> TypeCode.isSymbol(code);
-            case SectionCode.ABSOLUTE_EXPIRY_TIME, SectionCode.CREATION_TIME -> code == TypeCode.TIMESTAMP;
-            case SectionCode.GROUP_SEQUENCE -> TypeCode.isUint(code);
-            default -> TypeCode.isString(code);
+            case MessageSectionCode.MESSAGE_ID, MessageSectionCode.CORRELATION_ID ->
+                Amqp10TypeCode.isString(code) || Amqp10TypeCode.isUlong(code) || code == Amqp10TypeCode.UUID || Amqp10TypeCode.isBinary(code);
+            case MessageSectionCode.USER_ID -> Amqp10TypeCode.isBinary(code);
+            case MessageSectionCode.CONTENT_TYPE, MessageSectionCode.CONTENT_ENCODING -> Amqp10TypeCode.isSymbol(code);
+            case MessageSectionCode.ABSOLUTE_EXPIRY_TIME, MessageSectionCode.CREATION_TIME -> code == Amqp10TypeCode.TIMESTAMP;
+            case MessageSectionCode.GROUP_SEQUENCE -> Amqp10TypeCode.isUint(code);
+            default -> Amqp10TypeCode.isString(code);
         };
     }
 
@@ -237,11 +237,11 @@ public final class Amqp10MessageParser {
         for (int left = EncodedValueReader.items(bytes, map); left > 0; left -= 2) {
             int value = validator.itemEnd(at, end);
             int code = EncodedValueReader.code(bytes, at);
-            if (!TypeCode.isSymbol(code) && !TypeCode.isUlong(code)) {
-                throw new MalformedMessageException("key in " + SectionCode.name(section) + " is not a symbol");
+            if (!Amqp10TypeCode.isSymbol(code) && !Amqp10TypeCode.isUlong(code)) {
+                throw new MalformedMessageException("key in " + MessageSectionCode.name(section) + " is not a symbol");
             }
             int next = validator.itemEnd(value, end);
-            if (section == SectionCode.MESSAGE_ANNOTATIONS && TypeCode.isSymbol(code)
+            if (section == MessageSectionCode.MESSAGE_ANNOTATIONS && Amqp10TypeCode.isSymbol(code)
                     && !EncodedValueReader.isNull(bytes, value)) {
                 annotation(at, value);
             }
@@ -278,7 +278,7 @@ public final class Amqp10MessageParser {
         int at = EncodedValueReader.firstItem(bytes, map);
         for (int left = EncodedValueReader.items(bytes, map); left > 0; left -= 2) {
             int value = validator.itemEnd(at, end);
-            if (!TypeCode.isString(EncodedValueReader.code(bytes, at))) {
+            if (!Amqp10TypeCode.isString(EncodedValueReader.code(bytes, at))) {
                 throw new MalformedMessageException("key in application-properties is not a string");
             }
             at = validator.itemEnd(value, end);
@@ -321,33 +321,33 @@ public final class Amqp10MessageParser {
 
     /** Returns the expiry time in epoch milliseconds, or {@link #NONE}. */
     public long absoluteExpiryMillis() {
-        int at = properties[SectionCode.ABSOLUTE_EXPIRY_TIME];
+        int at = properties[MessageSectionCode.ABSOLUTE_EXPIRY_TIME];
         return at < 0 ? NONE : Math.max(0, EncodedValueReader.integer(bytes, at));
     }
 
     /** Returns the destination address, or null. */
     public String to() {
-        return text(SectionCode.TO);
+        return text(MessageSectionCode.TO);
     }
 
     /** Returns the subject, or null. On a link to an exchange it is the routing key. */
     public String subject() {
-        return text(SectionCode.SUBJECT);
+        return text(MessageSectionCode.SUBJECT);
     }
 
     /** Returns the reply address, or null. */
     public String replyTo() {
-        return text(SectionCode.REPLY_TO);
+        return text(MessageSectionCode.REPLY_TO);
     }
 
     /** Returns the message group, or null. */
     public String groupId() {
-        return text(SectionCode.GROUP_ID);
+        return text(MessageSectionCode.GROUP_ID);
     }
 
     /** Returns the unverified user-id, or null. */
     public byte[] userId() {
-        int at = properties[SectionCode.USER_ID];
+        int at = properties[MessageSectionCode.USER_ID];
         return at < 0 ? null : EncodedValueReader.octets(bytes, at);
     }
 
@@ -417,7 +417,7 @@ public final class Amqp10MessageParser {
         } else if (deliveryDelayAt >= 0 && deliveryDelayMillis() > 0) {
             message.notBefore(saturatedAdd(nowMillis, deliveryDelayMillis()));
         }
-        if (properties[SectionCode.GROUP_ID] >= 0) {
+        if (properties[MessageSectionCode.GROUP_ID] >= 0) {
             message.group(groupId());
         }
         return message;
@@ -433,7 +433,7 @@ public final class Amqp10MessageParser {
     }
 
     private long timeToLive(long nowMillis) {
-        int at = properties[SectionCode.ABSOLUTE_EXPIRY_TIME];
+        int at = properties[MessageSectionCode.ABSOLUTE_EXPIRY_TIME];
         if (at < 0) {
             return ttlMillis == NONE ? Message.NO_TTL : ttlMillis;
         }

@@ -20,14 +20,14 @@ final class Amqp10SelectorFields {
     private static Object ofJms(Message message, String identifier) {
         byte[] header = message.header();
         return switch (identifier) {
-            case "JMSMessageID" -> id(header, SectionCode.MESSAGE_ID, true);
-            case "JMSCorrelationID" -> id(header, SectionCode.CORRELATION_ID, false);
-            case "JMSType" -> text(header, SectionCode.SUBJECT);
+            case "JMSMessageID" -> id(header, MessageSectionCode.MESSAGE_ID, true);
+            case "JMSCorrelationID" -> id(header, MessageSectionCode.CORRELATION_ID, false);
+            case "JMSType" -> text(header, MessageSectionCode.SUBJECT);
             case "JMSPriority" -> message.priority();
             case "JMSDeliveryMode" -> message.durable() ? "PERSISTENT" : "NON_PERSISTENT";
-            case "JMSTimestamp" -> integer(header, SectionCode.CREATION_TIME);
-            case "JMSExpiration" -> integer(header, SectionCode.ABSOLUTE_EXPIRY_TIME);
-            case "JMSXGroupID" -> text(header, SectionCode.GROUP_ID);
+            case "JMSTimestamp" -> integer(header, MessageSectionCode.CREATION_TIME);
+            case "JMSExpiration" -> integer(header, MessageSectionCode.ABSOLUTE_EXPIRY_TIME);
+            case "JMSXGroupID" -> text(header, MessageSectionCode.GROUP_ID);
             case "JMSXGroupSeq" -> groupSequence(header);
             case "JMSXUserID" -> userId(header);
             default -> property(header, identifier);
@@ -35,7 +35,7 @@ final class Amqp10SelectorFields {
     }
 
     private static int field(byte[] header, int field) {
-        int list = EncodedValueReader.findSection(header, SectionCode.PROPERTIES);
+        int list = EncodedValueReader.findSection(header, MessageSectionCode.PROPERTIES);
         return list < 0 ? -1 : EncodedValueReader.field(header, list, field);
     }
 
@@ -51,12 +51,12 @@ final class Amqp10SelectorFields {
 
     /** Values of 2^31 and above wrap to negative, as in Qpid JMS. */
     private static Integer groupSequence(byte[] header) {
-        int at = field(header, SectionCode.GROUP_SEQUENCE);
+        int at = field(header, MessageSectionCode.GROUP_SEQUENCE);
         return at < 0 ? null : (int) EncodedValueReader.integer(header, at);
     }
 
     private static String userId(byte[] header) {
-        int at = field(header, SectionCode.USER_ID);
+        int at = field(header, MessageSectionCode.USER_ID);
         return at < 0 ? null : new String(EncodedValueReader.octets(header, at), StandardCharsets.UTF_8);
     }
 
@@ -70,15 +70,15 @@ final class Amqp10SelectorFields {
             return null;
         }
         int code = EncodedValueReader.code(header, at);
-        if (TypeCode.isUlong(code)) {
+        if (Amqp10TypeCode.isUlong(code)) {
             return "ID:AMQP_ULONG:" + Long.toUnsignedString(EncodedValueReader.integer(header, at));
         }
-        if (code == TypeCode.UUID) {
+        if (code == Amqp10TypeCode.UUID) {
             return "ID:AMQP_UUID:"
                     + new UUID(EncodedValueReader.longAt(header, at + 1),
                             EncodedValueReader.longAt(header, at + 1 + Long.BYTES));
         }
-        if (TypeCode.isBinary(code)) {
+        if (Amqp10TypeCode.isBinary(code)) {
             return "ID:AMQP_BINARY:"
                     + HexFormat.of()
                             .withUpperCase()
@@ -92,7 +92,7 @@ final class Amqp10SelectorFields {
     // ---- application-properties
 
     private static Object property(byte[] header, String name) {
-        int map = EncodedValueReader.findSection(header, SectionCode.APPLICATION_PROPERTIES);
+        int map = EncodedValueReader.findSection(header, MessageSectionCode.APPLICATION_PROPERTIES);
         if (map < 0) {
             return null;
         }
@@ -127,20 +127,20 @@ final class Amqp10SelectorFields {
     private static Object comparable(byte[] bytes, int at) {
         int code = EncodedValueReader.code(bytes, at);
         return switch (code) {
-            case TypeCode.BYTE -> bytes[at + 1];
-            case TypeCode.UBYTE, TypeCode.SHORT -> (short) EncodedValueReader.integer(bytes, at);
-            case TypeCode.USHORT, TypeCode.INT, TypeCode.SMALL_INT -> (int) EncodedValueReader.integer(bytes, at);
-            case TypeCode.ULONG -> unsignedLong(EncodedValueReader.integer(bytes, at));
-            case TypeCode.UINT_0,
-                    TypeCode.SMALL_UINT,
-                    TypeCode.UINT,
-                    TypeCode.LONG,
-                    TypeCode.SMALL_LONG,
-                    TypeCode.ULONG_0,
-                    TypeCode.SMALL_ULONG,
-                    TypeCode.TIMESTAMP ->
+            case Amqp10TypeCode.BYTE -> bytes[at + 1];
+            case Amqp10TypeCode.UBYTE, Amqp10TypeCode.SHORT -> (short) EncodedValueReader.integer(bytes, at);
+            case Amqp10TypeCode.USHORT, Amqp10TypeCode.INT, Amqp10TypeCode.SMALL_INT -> (int) EncodedValueReader.integer(bytes, at);
+            case Amqp10TypeCode.ULONG -> unsignedLong(EncodedValueReader.integer(bytes, at));
+            case Amqp10TypeCode.UINT_0,
+                    Amqp10TypeCode.SMALL_UINT,
+                    Amqp10TypeCode.UINT,
+                    Amqp10TypeCode.LONG,
+                    Amqp10TypeCode.SMALL_LONG,
+                    Amqp10TypeCode.ULONG_0,
+                    Amqp10TypeCode.SMALL_ULONG,
+                    Amqp10TypeCode.TIMESTAMP ->
                 EncodedValueReader.integer(bytes, at);
-            case TypeCode.SYMBOL_8, TypeCode.SYMBOL_32 -> EncodedValueReader.text(bytes, at);
+            case Amqp10TypeCode.SYMBOL_8, Amqp10TypeCode.SYMBOL_32 -> EncodedValueReader.text(bytes, at);
             default -> Amqp10ValueDecoder.decode(bytes, at);
         };
     }

@@ -44,13 +44,13 @@ final class Amqp10ToPortableConverter {
             int section = EncodedValueReader.section(header, at);
             int value = EncodedValueReader.end(header, at + 1);
             switch (section) {
-                case SectionCode.HEADER -> {
-                    boolean present = EncodedValueReader.field(header, value, SectionCode.PRIORITY) >= 0;
+                case MessageSectionCode.HEADER -> {
+                    boolean present = EncodedValueReader.field(header, value, MessageSectionCode.PRIORITY) >= 0;
                     priority = present ? message.priority() : null;
                 }
-                case SectionCode.MESSAGE_ANNOTATIONS -> annotations = Amqp10ValueDecoder.decodeMap(header, value);
-                case SectionCode.PROPERTIES -> readProperties(value);
-                case SectionCode.APPLICATION_PROPERTIES -> headers = Amqp10ValueDecoder.decodeMap(header, value);
+                case MessageSectionCode.MESSAGE_ANNOTATIONS -> annotations = Amqp10ValueDecoder.decodeMap(header, value);
+                case MessageSectionCode.PROPERTIES -> readProperties(value);
+                case MessageSectionCode.APPLICATION_PROPERTIES -> headers = Amqp10ValueDecoder.decodeMap(header, value);
                 default -> { /* body sections are stored separately */ }
             }
             at = EncodedValueReader.end(header, value);
@@ -109,11 +109,11 @@ final class Amqp10ToPortableConverter {
 
     private Body readBody() {
         byte[] body = message.body();
-        int first = body.length == 0 ? SectionCode.FOOTER : EncodedValueReader.section(body, 0);
+        int first = body.length == 0 ? MessageSectionCode.FOOTER : EncodedValueReader.section(body, 0);
         return switch (first) {
-            case SectionCode.DATA -> readData(body);
-            case SectionCode.AMQP_VALUE -> readValue(body, EncodedValueReader.end(body, 1));
-            case SectionCode.AMQP_SEQUENCE -> isJms(JMS_STREAM) ? readSequences(body) : asSent();
+            case MessageSectionCode.DATA -> readData(body);
+            case MessageSectionCode.AMQP_VALUE -> readValue(body, EncodedValueReader.end(body, 1));
+            case MessageSectionCode.AMQP_SEQUENCE -> isJms(JMS_STREAM) ? readSequences(body) : asSent();
             default -> new Body.Empty();
         };
     }
@@ -127,12 +127,12 @@ final class Amqp10ToPortableConverter {
         int value = EncodedValueReader.end(body, 1);
         int end = EncodedValueReader.end(body, value);
         int from = EncodedValueReader.content(body, value);
-        if (end == body.length || EncodedValueReader.section(body, end) != SectionCode.DATA) {
+        if (end == body.length || EncodedValueReader.section(body, end) != MessageSectionCode.DATA) {
             return new Body.Data(body, from, end - from);
         }
         ByteArrayOutputStream all = new ByteArrayOutputStream(body.length);
         int at = 0;
-        while (at < body.length && EncodedValueReader.section(body, at) == SectionCode.DATA) {
+        while (at < body.length && EncodedValueReader.section(body, at) == MessageSectionCode.DATA) {
             value = EncodedValueReader.end(body, at + 1);
             at = EncodedValueReader.end(body, value);
             from = EncodedValueReader.content(body, value);
@@ -143,20 +143,20 @@ final class Amqp10ToPortableConverter {
 
     private Body readValue(byte[] body, int value) {
         int code = EncodedValueReader.code(body, value);
-        if (code == TypeCode.NULL) {
+        if (code == Amqp10TypeCode.NULL) {
             return new Body.Empty();
         }
-        if (TypeCode.isString(code) || TypeCode.isBinary(code)) {
-            if (TypeCode.isString(code)) {
+        if (Amqp10TypeCode.isString(code) || Amqp10TypeCode.isBinary(code)) {
+            if (Amqp10TypeCode.isString(code)) {
                 properties.putIfAbsent(Property.CONTENT_TYPE, TEXT);
             }
             int from = EncodedValueReader.content(body, value);
             return new Body.Data(body, from, EncodedValueReader.end(body, value) - from);
         }
-        if (TypeCode.isMap(code) && isJms(JMS_MAP)) {
+        if (Amqp10TypeCode.isMap(code) && isJms(JMS_MAP)) {
             return new Body.Fields((Map<?, ?>) Amqp10ValueDecoder.decode(body, value), asSent());
         }
-        if (TypeCode.isList(code) && isJms(JMS_STREAM)) {
+        if (Amqp10TypeCode.isList(code) && isJms(JMS_STREAM)) {
             return new Body.Elements((List<?>) Amqp10ValueDecoder.decode(body, value), asSent());
         }
         return asSent();
@@ -165,7 +165,7 @@ final class Amqp10ToPortableConverter {
     private Body readSequences(byte[] body) {
         List<Object> elements = new ArrayList<>();
         int at = 0;
-        while (at < body.length && EncodedValueReader.section(body, at) == SectionCode.AMQP_SEQUENCE) {
+        while (at < body.length && EncodedValueReader.section(body, at) == MessageSectionCode.AMQP_SEQUENCE) {
             int value = EncodedValueReader.end(body, at + 1);
             elements.addAll((List<?>) Amqp10ValueDecoder.decode(body, value));
             at = EncodedValueReader.end(body, value);

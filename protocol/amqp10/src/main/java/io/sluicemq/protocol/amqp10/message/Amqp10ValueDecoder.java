@@ -24,7 +24,7 @@ final class Amqp10ValueDecoder {
 
     static Object decode(byte[] bytes, int at) {
         int code = EncodedValueReader.code(bytes, at);
-        if (code == TypeCode.DESCRIBED) {
+        if (code == Amqp10TypeCode.DESCRIBED) {
             int value = EncodedValueReader.end(bytes, at + 1);
             return new Described(decode(bytes, at + 1), decode(bytes, value));
         }
@@ -34,50 +34,50 @@ final class Amqp10ValueDecoder {
     /** Decodes a value whose data, excluding the constructor, starts at {@code at}. */
     private static Object of(byte[] bytes, int at, int code) {
         return switch (code) {
-            case TypeCode.NULL -> null;
-            case TypeCode.TRUE -> true;
-            case TypeCode.FALSE -> false;
-            case TypeCode.BOOLEAN -> bytes[at] != 0;
-            case TypeCode.UBYTE -> new UnsignedInteger.OfByte(bytes[at] & 0xFF);
-            case TypeCode.BYTE -> bytes[at];
-            case TypeCode.USHORT -> new UnsignedInteger.OfShort(EncodedValueReader.shortAt(bytes, at));
-            case TypeCode.SHORT -> (short) EncodedValueReader.shortAt(bytes, at);
-            case TypeCode.UINT_0 -> new UnsignedInteger.OfInt(0);
-            case TypeCode.SMALL_UINT -> new UnsignedInteger.OfInt(bytes[at] & 0xFF);
-            case TypeCode.UINT ->
+            case Amqp10TypeCode.NULL -> null;
+            case Amqp10TypeCode.TRUE -> true;
+            case Amqp10TypeCode.FALSE -> false;
+            case Amqp10TypeCode.BOOLEAN -> bytes[at] != 0;
+            case Amqp10TypeCode.UBYTE -> new UnsignedInteger.OfByte(bytes[at] & 0xFF);
+            case Amqp10TypeCode.BYTE -> bytes[at];
+            case Amqp10TypeCode.USHORT -> new UnsignedInteger.OfShort(EncodedValueReader.shortAt(bytes, at));
+            case Amqp10TypeCode.SHORT -> (short) EncodedValueReader.shortAt(bytes, at);
+            case Amqp10TypeCode.UINT_0 -> new UnsignedInteger.OfInt(0);
+            case Amqp10TypeCode.SMALL_UINT -> new UnsignedInteger.OfInt(bytes[at] & 0xFF);
+            case Amqp10TypeCode.UINT ->
                 new UnsignedInteger.OfInt(Integer.toUnsignedLong(EncodedValueReader.intAt(bytes, at)));
-            case TypeCode.SMALL_INT -> (int) bytes[at];
-            case TypeCode.INT -> EncodedValueReader.intAt(bytes, at);
-            case TypeCode.ULONG_0 -> new UnsignedLong(0);
-            case TypeCode.SMALL_ULONG -> new UnsignedLong(bytes[at] & 0xFF);
-            case TypeCode.ULONG -> new UnsignedLong(EncodedValueReader.longAt(bytes, at));
-            case TypeCode.SMALL_LONG -> (long) bytes[at];
-            case TypeCode.LONG -> EncodedValueReader.longAt(bytes, at);
-            case TypeCode.FLOAT -> Float.intBitsToFloat(EncodedValueReader.intAt(bytes, at));
-            case TypeCode.DOUBLE -> Double.longBitsToDouble(EncodedValueReader.longAt(bytes, at));
-            case TypeCode.DECIMAL_32 -> DecimalCodec.of32(EncodedValueReader.intAt(bytes, at));
-            case TypeCode.DECIMAL_64 -> DecimalCodec.of64(EncodedValueReader.longAt(bytes, at));
-            case TypeCode.DECIMAL_128 ->
+            case Amqp10TypeCode.SMALL_INT -> (int) bytes[at];
+            case Amqp10TypeCode.INT -> EncodedValueReader.intAt(bytes, at);
+            case Amqp10TypeCode.ULONG_0 -> new UnsignedLong(0);
+            case Amqp10TypeCode.SMALL_ULONG -> new UnsignedLong(bytes[at] & 0xFF);
+            case Amqp10TypeCode.ULONG -> new UnsignedLong(EncodedValueReader.longAt(bytes, at));
+            case Amqp10TypeCode.SMALL_LONG -> (long) bytes[at];
+            case Amqp10TypeCode.LONG -> EncodedValueReader.longAt(bytes, at);
+            case Amqp10TypeCode.FLOAT -> Float.intBitsToFloat(EncodedValueReader.intAt(bytes, at));
+            case Amqp10TypeCode.DOUBLE -> Double.longBitsToDouble(EncodedValueReader.longAt(bytes, at));
+            case Amqp10TypeCode.DECIMAL_32 -> DecimalCodec.of32(EncodedValueReader.intAt(bytes, at));
+            case Amqp10TypeCode.DECIMAL_64 -> DecimalCodec.of64(EncodedValueReader.longAt(bytes, at));
+            case Amqp10TypeCode.DECIMAL_128 ->
                 DecimalCodec.of128(EncodedValueReader.longAt(bytes, at),
                         EncodedValueReader.longAt(bytes, at + Long.BYTES));
-            case TypeCode.CHAR -> new CodePoint(EncodedValueReader.intAt(bytes, at));
-            case TypeCode.TIMESTAMP -> Instant.ofEpochMilli(EncodedValueReader.longAt(bytes, at));
-            case TypeCode.UUID ->
+            case Amqp10TypeCode.CHAR -> new CodePoint(EncodedValueReader.intAt(bytes, at));
+            case Amqp10TypeCode.TIMESTAMP -> Instant.ofEpochMilli(EncodedValueReader.longAt(bytes, at));
+            case Amqp10TypeCode.UUID ->
                 new UUID(EncodedValueReader.longAt(bytes, at), EncodedValueReader.longAt(bytes, at + Long.BYTES));
-            case TypeCode.BINARY_8, TypeCode.BINARY_32 ->
+            case Amqp10TypeCode.BINARY_8, Amqp10TypeCode.BINARY_32 ->
                 new Binary(Arrays.copyOfRange(bytes, at + sizeWidth(code), EncodedValueReader.end(bytes, at, code)));
-            case TypeCode.STRING_8, TypeCode.STRING_32 -> text(bytes, at, code);
-            case TypeCode.SYMBOL_8, TypeCode.SYMBOL_32 -> new Symbol(text(bytes, at, code));
-            case TypeCode.LIST_0 -> List.of();
-            case TypeCode.LIST_8, TypeCode.LIST_32 -> list(bytes, at, sizeWidth(code));
-            case TypeCode.MAP_8, TypeCode.MAP_32 -> map(bytes, at, sizeWidth(code));
-            case TypeCode.ARRAY_8, TypeCode.ARRAY_32 -> array(bytes, at, sizeWidth(code));
+            case Amqp10TypeCode.STRING_8, Amqp10TypeCode.STRING_32 -> text(bytes, at, code);
+            case Amqp10TypeCode.SYMBOL_8, Amqp10TypeCode.SYMBOL_32 -> new Symbol(text(bytes, at, code));
+            case Amqp10TypeCode.LIST_0 -> List.of();
+            case Amqp10TypeCode.LIST_8, Amqp10TypeCode.LIST_32 -> list(bytes, at, sizeWidth(code));
+            case Amqp10TypeCode.MAP_8, Amqp10TypeCode.MAP_32 -> map(bytes, at, sizeWidth(code));
+            case Amqp10TypeCode.ARRAY_8, Amqp10TypeCode.ARRAY_32 -> array(bytes, at, sizeWidth(code));
             default -> throw new IllegalArgumentException("unknown AMQP type code 0x" + Integer.toHexString(code));
         };
     }
 
     private static int sizeWidth(int code) {
-        return -TypeCode.width(code);
+        return -Amqp10TypeCode.width(code);
     }
 
     private static String text(byte[] bytes, int at, int code) {
@@ -116,7 +116,7 @@ final class Amqp10ValueDecoder {
         int count = number(bytes, at + width, width);
         List<Object> descriptors = new ArrayList<>(0);
         int constructor = at + 2 * width;
-        while (bytes[constructor] == TypeCode.DESCRIBED) {
+        while (bytes[constructor] == Amqp10TypeCode.DESCRIBED) {
             descriptors.addFirst(decode(bytes, constructor + 1));
             constructor = EncodedValueReader.end(bytes, constructor + 1);
         }
@@ -141,7 +141,7 @@ final class Amqp10ValueDecoder {
         for (int left = EncodedValueReader.items(bytes, at); left > 0; left -= 2) {
             int value = EncodedValueReader.end(bytes, key);
             int code = EncodedValueReader.code(bytes, key);
-            if (TypeCode.isString(code) || TypeCode.isSymbol(code)) {
+            if (Amqp10TypeCode.isString(code) || Amqp10TypeCode.isSymbol(code)) {
                 named.put(EncodedValueReader.text(bytes, key), decode(bytes, value));
             }
             key = EncodedValueReader.end(bytes, value);

@@ -79,7 +79,7 @@ final class Amqp10ValueWriter {
     // ---- sections, lists, maps
 
     Amqp10ValueWriter section(int code) {
-        return octet(TypeCode.DESCRIBED).octet(TypeCode.SMALL_ULONG).octet(code);
+        return octet(Amqp10TypeCode.DESCRIBED).octet(Amqp10TypeCode.SMALL_ULONG).octet(code);
     }
 
     /** Starts a list, map or array with 32-bit sizes; returns the offset to pass to {@link #close}. */
@@ -104,52 +104,52 @@ final class Amqp10ValueWriter {
     // ---- values
 
     Amqp10ValueWriter nullValue() {
-        return octet(TypeCode.NULL);
+        return octet(Amqp10TypeCode.NULL);
     }
 
     Amqp10ValueWriter bool(boolean value) {
-        return octet(value ? TypeCode.TRUE : TypeCode.FALSE);
+        return octet(value ? Amqp10TypeCode.TRUE : Amqp10TypeCode.FALSE);
     }
 
     Amqp10ValueWriter ubyte(int value) {
-        return octet(TypeCode.UBYTE).octet(value);
+        return octet(Amqp10TypeCode.UBYTE).octet(value);
     }
 
     Amqp10ValueWriter uint(long value) {
         if (value == 0) {
-            return octet(TypeCode.UINT_0);
+            return octet(Amqp10TypeCode.UINT_0);
         }
         if (value > 0 && value <= 0xFF) {
-            return octet(TypeCode.SMALL_UINT).octet((int) value);
+            return octet(Amqp10TypeCode.SMALL_UINT).octet((int) value);
         }
-        return octet(TypeCode.UINT).fourOctets((int) value);
+        return octet(Amqp10TypeCode.UINT).fourOctets((int) value);
     }
 
     Amqp10ValueWriter ulong(long bits) {
         if (bits == 0) {
-            return octet(TypeCode.ULONG_0);
+            return octet(Amqp10TypeCode.ULONG_0);
         }
         if (bits > 0 && bits <= 0xFF) {
-            return octet(TypeCode.SMALL_ULONG).octet((int) bits);
+            return octet(Amqp10TypeCode.SMALL_ULONG).octet((int) bits);
         }
-        return octet(TypeCode.ULONG).eightOctets(bits);
+        return octet(Amqp10TypeCode.ULONG).eightOctets(bits);
     }
 
     Amqp10ValueWriter timestamp(long millis) {
-        return octet(TypeCode.TIMESTAMP).eightOctets(millis);
+        return octet(Amqp10TypeCode.TIMESTAMP).eightOctets(millis);
     }
 
     Amqp10ValueWriter string(String text) {
-        return sized(TypeCode.STRING_8, TypeCode.STRING_32, text.getBytes(StandardCharsets.UTF_8));
+        return sized(Amqp10TypeCode.STRING_8, Amqp10TypeCode.STRING_32, text.getBytes(StandardCharsets.UTF_8));
     }
 
     /** Writes a symbol, replacing non-ASCII characters with question marks. */
     Amqp10ValueWriter symbol(String text) {
-        return sized(TypeCode.SYMBOL_8, TypeCode.SYMBOL_32, text.getBytes(StandardCharsets.US_ASCII));
+        return sized(Amqp10TypeCode.SYMBOL_8, Amqp10TypeCode.SYMBOL_32, text.getBytes(StandardCharsets.US_ASCII));
     }
 
     Amqp10ValueWriter binary(byte[] octets) {
-        return sized(TypeCode.BINARY_8, TypeCode.BINARY_32, octets);
+        return sized(Amqp10TypeCode.BINARY_8, Amqp10TypeCode.BINARY_32, octets);
     }
 
     private Amqp10ValueWriter sized(int small, int large, byte[] octets) {
@@ -169,7 +169,7 @@ final class Amqp10ValueWriter {
             case null -> nullValue();
             case BigDecimal number -> decimal(number);
             case Described described -> {
-                octet(TypeCode.DESCRIBED);
+                octet(Amqp10TypeCode.DESCRIBED);
                 value(described.descriptor());
                 value(described.value());
             }
@@ -191,25 +191,25 @@ final class Amqp10ValueWriter {
     /** Returns the widest format code for the value's type, or the string code for unknown types. */
     private static int code(Object value) {
         return switch (value) {
-            case Boolean ignored -> TypeCode.BOOLEAN;
-            case Byte ignored -> TypeCode.BYTE;
-            case Short ignored -> TypeCode.SHORT;
-            case Integer ignored -> TypeCode.INT;
-            case Long ignored -> TypeCode.LONG;
-            case UnsignedInteger.OfByte ignored -> TypeCode.UBYTE;
-            case UnsignedInteger.OfShort ignored -> TypeCode.USHORT;
-            case UnsignedInteger.OfInt ignored -> TypeCode.UINT;
-            case UnsignedLong ignored -> TypeCode.ULONG;
-            case Float ignored -> TypeCode.FLOAT;
-            case Double ignored -> TypeCode.DOUBLE;
-            case CodePoint ignored -> TypeCode.CHAR;
-            case Instant ignored -> TypeCode.TIMESTAMP;
-            case UUID ignored -> TypeCode.UUID;
-            case Binary ignored -> TypeCode.BINARY_32;
-            case Symbol ignored -> TypeCode.SYMBOL_32;
-            case List<?> ignored -> TypeCode.LIST_32;
-            case Map<?, ?> ignored -> TypeCode.MAP_32;
-            default -> TypeCode.STRING_32;
+            case Boolean ignored -> Amqp10TypeCode.BOOLEAN;
+            case Byte ignored -> Amqp10TypeCode.BYTE;
+            case Short ignored -> Amqp10TypeCode.SHORT;
+            case Integer ignored -> Amqp10TypeCode.INT;
+            case Long ignored -> Amqp10TypeCode.LONG;
+            case UnsignedInteger.OfByte ignored -> Amqp10TypeCode.UBYTE;
+            case UnsignedInteger.OfShort ignored -> Amqp10TypeCode.USHORT;
+            case UnsignedInteger.OfInt ignored -> Amqp10TypeCode.UINT;
+            case UnsignedLong ignored -> Amqp10TypeCode.ULONG;
+            case Float ignored -> Amqp10TypeCode.FLOAT;
+            case Double ignored -> Amqp10TypeCode.DOUBLE;
+            case CodePoint ignored -> Amqp10TypeCode.CHAR;
+            case Instant ignored -> Amqp10TypeCode.TIMESTAMP;
+            case UUID ignored -> Amqp10TypeCode.UUID;
+            case Binary ignored -> Amqp10TypeCode.BINARY_32;
+            case Symbol ignored -> Amqp10TypeCode.SYMBOL_32;
+            case List<?> ignored -> Amqp10TypeCode.LIST_32;
+            case Map<?, ?> ignored -> Amqp10TypeCode.MAP_32;
+            default -> Amqp10TypeCode.STRING_32;
         };
     }
 
@@ -269,7 +269,7 @@ final class Amqp10ValueWriter {
             value(elements);
             return;
         }
-        int start = open(TypeCode.ARRAY_32);
+        int start = open(Amqp10TypeCode.ARRAY_32);
         octet(code(first));
         for (Object element : elements) {
             content(element);

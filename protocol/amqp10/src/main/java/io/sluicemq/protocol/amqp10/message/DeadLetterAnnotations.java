@@ -45,7 +45,7 @@ final class DeadLetterAnnotations {
     private DeadLetterAnnotations() {}
 
     static boolean isHistoryKey(byte[] bytes, int key) {
-        if (!TypeCode.isSymbol(EncodedValueReader.code(bytes, key))) {
+        if (!Amqp10TypeCode.isSymbol(EncodedValueReader.code(bytes, key))) {
             return false;
         }
         for (byte[] name : NAMES) {
@@ -72,8 +72,8 @@ final class DeadLetterAnnotations {
         DeadLetterEvent last = deaths.getFirst();
         DeadLetterEvent first = deaths.getLast();
         out.symbol("x-opt-deaths");
-        int array = out.open(TypeCode.ARRAY_32);
-        out.octet(TypeCode.MAP_32);
+        int array = out.open(Amqp10TypeCode.ARRAY_32);
+        out.octet(Amqp10TypeCode.MAP_32);
         for (DeadLetterEvent death : deaths) {
             write(out, death);
             if (death.firstTimeMillis() < first.firstTimeMillis()) {
@@ -109,8 +109,8 @@ final class DeadLetterAnnotations {
     }
 
     private static void writeTexts(Amqp10ValueWriter out, List<String> texts) {
-        int array = out.open(TypeCode.ARRAY_32);
-        out.octet(TypeCode.STRING_32);
+        int array = out.open(Amqp10TypeCode.ARRAY_32);
+        out.octet(Amqp10TypeCode.STRING_32);
         for (String text : texts) {
             byte[] octets = text.getBytes(StandardCharsets.UTF_8);
             out.fourOctets(octets.length).copy(octets, 0, octets.length);
@@ -143,21 +143,21 @@ final class DeadLetterAnnotations {
         }
         int code = EncodedValueReader.code(bytes, array);
         List<DeadLetterEvent> deaths = new ArrayList<>();
-        if (TypeCode.isArray(code)) {
+        if (Amqp10TypeCode.isArray(code)) {
             int constructor = EncodedValueReader.firstItem(bytes, array);
             int element = EncodedValueReader.code(bytes, constructor);
             int at = constructor + 1;
-            for (int left = TypeCode.isMap(element) ? Math.min(MAX_ENTRIES, EncodedValueReader.items(bytes, array)) : 0;
+            for (int left = Amqp10TypeCode.isMap(element) ? Math.min(MAX_ENTRIES, EncodedValueReader.items(bytes, array)) : 0;
                     left > 0;
                     left--) {
                 // Array elements have no constructor byte, so pass the offset where it would be.
                 add(deaths, bytes, at - 1, element);
                 at = EncodedValueReader.end(bytes, at, element);
             }
-        } else if (TypeCode.isList(code)) {
+        } else if (Amqp10TypeCode.isList(code)) {
             int at = EncodedValueReader.firstItem(bytes, array);
             for (int left = Math.min(MAX_ENTRIES, EncodedValueReader.items(bytes, array)); left > 0; left--) {
-                if (TypeCode.isMap(EncodedValueReader.code(bytes, at))) {
+                if (Amqp10TypeCode.isMap(EncodedValueReader.code(bytes, at))) {
                     add(deaths, bytes, at, EncodedValueReader.code(bytes, at));
                 }
                 at = EncodedValueReader.end(bytes, at);
@@ -167,8 +167,8 @@ final class DeadLetterAnnotations {
     }
 
     private static void add(List<DeadLetterEvent> deaths, byte[] bytes, int map, int code) {
-        int first = TypeCode.width(code) == TypeCode.SIZE_8 ? map + 3 : map + 1 + 2 * Integer.BYTES;
-        int items = TypeCode.width(code) == TypeCode.SIZE_8
+        int first = Amqp10TypeCode.width(code) == Amqp10TypeCode.SIZE_8 ? map + 3 : map + 1 + 2 * Integer.BYTES;
+        int items = Amqp10TypeCode.width(code) == Amqp10TypeCode.SIZE_8
                 ? EncodedValueReader.code(bytes, map + 2)
                 : EncodedValueReader.intAt(bytes, map + 1 + Integer.BYTES);
         String queue = null;
@@ -212,7 +212,7 @@ final class DeadLetterAnnotations {
 
     private static boolean isText(byte[] bytes, int at) {
         int code = EncodedValueReader.code(bytes, at);
-        return TypeCode.isString(code) || TypeCode.isSymbol(code);
+        return Amqp10TypeCode.isString(code) || Amqp10TypeCode.isSymbol(code);
     }
 
     private static DeadLetterEvent.Reason reason(String word) {

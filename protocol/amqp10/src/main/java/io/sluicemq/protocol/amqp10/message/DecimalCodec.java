@@ -83,7 +83,7 @@ final class DecimalCodec {
                 && exponent >= -BIAS_64
                 && exponent <= MAX_EXPONENT_64) {
             long bits = (long) (exponent + BIAS_64) << COEFFICIENT_BITS_64 | coefficient.longValue();
-            out.octet(TypeCode.DECIMAL_64).eightOctets(negative ? bits | Long.MIN_VALUE : bits);
+            out.octet(Amqp10TypeCode.DECIMAL_64).eightOctets(negative ? bits | Long.MIN_VALUE : bits);
             return true;
         }
         if (coefficient.compareTo(MAX_128) <= 0
@@ -94,7 +94,7 @@ final class DecimalCodec {
                     .shiftLeft(COEFFICIENT_BITS_128)
                     .or(coefficient);
             long high = bits.shiftRight(Long.SIZE).longValue();
-            out.octet(TypeCode.DECIMAL_128).eightOctets(negative ? high | Long.MIN_VALUE : high);
+            out.octet(Amqp10TypeCode.DECIMAL_128).eightOctets(negative ? high | Long.MIN_VALUE : high);
             out.eightOctets(bits.longValue());
             return true;
         }

@@ -44,7 +44,7 @@ final class EncodedValueReader {
     /** Returns the offset after the value. */
     static int end(byte[] bytes, int at) {
         int code = code(bytes, at);
-        if (code == TypeCode.DESCRIBED) {
+        if (code == Amqp10TypeCode.DESCRIBED) {
             return end(bytes, end(bytes, at + 1));
         }
         return end(bytes, at + 1, code);
@@ -52,23 +52,23 @@ final class EncodedValueReader {
 
     /** Returns the offset after a value whose data, excluding the constructor, starts at {@code at}. */
     static int end(byte[] bytes, int at, int code) {
-        int width = TypeCode.width(code);
+        int width = Amqp10TypeCode.width(code);
         return switch (width) {
-            case TypeCode.SIZE_8 -> at + 1 + code(bytes, at);
-            case TypeCode.SIZE_32 -> at + Integer.BYTES + intAt(bytes, at);
+            case Amqp10TypeCode.SIZE_8 -> at + 1 + code(bytes, at);
+            case Amqp10TypeCode.SIZE_32 -> at + Integer.BYTES + intAt(bytes, at);
             default -> at + width;
         };
     }
 
     static boolean isNull(byte[] bytes, int at) {
-        return code(bytes, at) == TypeCode.NULL;
+        return code(bytes, at) == Amqp10TypeCode.NULL;
     }
 
     // ---- variable width
 
     /** Returns the offset of the content of a string, symbol or binary. */
     static int content(byte[] bytes, int at) {
-        return TypeCode.width(code(bytes, at)) == TypeCode.SIZE_8 ? at + 2 : at + 1 + Integer.BYTES;
+        return Amqp10TypeCode.width(code(bytes, at)) == Amqp10TypeCode.SIZE_8 ? at + 2 : at + 1 + Integer.BYTES;
     }
 
     /** Decodes a string or symbol. Invalid UTF-8 becomes U+FFFD. */
@@ -79,7 +79,7 @@ final class EncodedValueReader {
 
     /** Decodes a string or symbol whose data, excluding the constructor, starts at {@code at}. */
     static String text(byte[] bytes, int at, int code) {
-        int from = TypeCode.width(code) == TypeCode.SIZE_8 ? at + 1 : at + Integer.BYTES;
+        int from = Amqp10TypeCode.width(code) == Amqp10TypeCode.SIZE_8 ? at + 1 : at + Integer.BYTES;
         return new String(bytes, from, end(bytes, at, code) - from, StandardCharsets.UTF_8);
     }
 
@@ -110,27 +110,27 @@ final class EncodedValueReader {
 
     static boolean bool(byte[] bytes, int at) {
         int code = code(bytes, at);
-        return code == TypeCode.TRUE || code == TypeCode.BOOLEAN && bytes[at + 1] != 0;
+        return code == Amqp10TypeCode.TRUE || code == Amqp10TypeCode.BOOLEAN && bytes[at + 1] != 0;
     }
 
     /** Timestamps count as integers. */
     static boolean isInteger(byte[] bytes, int at) {
         return switch (code(bytes, at)) {
-            case TypeCode.UINT_0,
-                    TypeCode.ULONG_0,
-                    TypeCode.UBYTE,
-                    TypeCode.BYTE,
-                    TypeCode.SMALL_UINT,
-                    TypeCode.SMALL_ULONG,
-                    TypeCode.SMALL_INT,
-                    TypeCode.SMALL_LONG,
-                    TypeCode.USHORT,
-                    TypeCode.SHORT,
-                    TypeCode.UINT,
-                    TypeCode.INT,
-                    TypeCode.ULONG,
-                    TypeCode.LONG,
-                    TypeCode.TIMESTAMP ->
+            case Amqp10TypeCode.UINT_0,
+                    Amqp10TypeCode.ULONG_0,
+                    Amqp10TypeCode.UBYTE,
+                    Amqp10TypeCode.BYTE,
+                    Amqp10TypeCode.SMALL_UINT,
+                    Amqp10TypeCode.SMALL_ULONG,
+                    Amqp10TypeCode.SMALL_INT,
+                    Amqp10TypeCode.SMALL_LONG,
+                    Amqp10TypeCode.USHORT,
+                    Amqp10TypeCode.SHORT,
+                    Amqp10TypeCode.UINT,
+                    Amqp10TypeCode.INT,
+                    Amqp10TypeCode.ULONG,
+                    Amqp10TypeCode.LONG,
+                    Amqp10TypeCode.TIMESTAMP ->
                 true;
             default -> false;
         };
@@ -139,14 +139,14 @@ final class EncodedValueReader {
     /** Reads any integer type. An unsigned long is returned as its bit pattern. */
     static long integer(byte[] bytes, int at) {
         return switch (code(bytes, at)) {
-            case TypeCode.UINT_0, TypeCode.ULONG_0 -> 0;
-            case TypeCode.UBYTE, TypeCode.SMALL_UINT, TypeCode.SMALL_ULONG -> bytes[at + 1] & 0xFF;
-            case TypeCode.BYTE, TypeCode.SMALL_INT, TypeCode.SMALL_LONG -> bytes[at + 1];
-            case TypeCode.USHORT -> shortAt(bytes, at + 1);
-            case TypeCode.SHORT -> (short) shortAt(bytes, at + 1);
-            case TypeCode.UINT -> Integer.toUnsignedLong(intAt(bytes, at + 1));
-            case TypeCode.INT -> intAt(bytes, at + 1);
-            case TypeCode.ULONG, TypeCode.LONG, TypeCode.TIMESTAMP -> longAt(bytes, at + 1);
+            case Amqp10TypeCode.UINT_0, Amqp10TypeCode.ULONG_0 -> 0;
+            case Amqp10TypeCode.UBYTE, Amqp10TypeCode.SMALL_UINT, Amqp10TypeCode.SMALL_ULONG -> bytes[at + 1] & 0xFF;
+            case Amqp10TypeCode.BYTE, Amqp10TypeCode.SMALL_INT, Amqp10TypeCode.SMALL_LONG -> bytes[at + 1];
+            case Amqp10TypeCode.USHORT -> shortAt(bytes, at + 1);
+            case Amqp10TypeCode.SHORT -> (short) shortAt(bytes, at + 1);
+            case Amqp10TypeCode.UINT -> Integer.toUnsignedLong(intAt(bytes, at + 1));
+            case Amqp10TypeCode.INT -> intAt(bytes, at + 1);
+            case Amqp10TypeCode.ULONG, Amqp10TypeCode.LONG, Amqp10TypeCode.TIMESTAMP -> longAt(bytes, at + 1);
             default -> throw new IllegalArgumentException("AMQP value is not an integer");
         };
     }
@@ -155,17 +155,17 @@ final class EncodedValueReader {
 
     /** Returns the item count of a list or map. Keys and values count separately. */
     static int items(byte[] bytes, int at) {
-        return switch (TypeCode.width(code(bytes, at))) {
-            case TypeCode.SIZE_8 -> code(bytes, at + 2);
-            case TypeCode.SIZE_32 -> intAt(bytes, at + 1 + Integer.BYTES);
+        return switch (Amqp10TypeCode.width(code(bytes, at))) {
+            case Amqp10TypeCode.SIZE_8 -> code(bytes, at + 2);
+            case Amqp10TypeCode.SIZE_32 -> intAt(bytes, at + 1 + Integer.BYTES);
             default -> 0;
         };
     }
 
     static int firstItem(byte[] bytes, int at) {
-        return switch (TypeCode.width(code(bytes, at))) {
-            case TypeCode.SIZE_8 -> at + 3;
-            case TypeCode.SIZE_32 -> at + 1 + 2 * Integer.BYTES;
+        return switch (Amqp10TypeCode.width(code(bytes, at))) {
+            case Amqp10TypeCode.SIZE_8 -> at + 3;
+            case Amqp10TypeCode.SIZE_32 -> at + 1 + 2 * Integer.BYTES;
             default -> at + 1;
         };
     }
@@ -188,7 +188,7 @@ final class EncodedValueReader {
         for (int left = items(bytes, map); left > 0; left -= 2) {
             int code = code(bytes, at);
             int value = end(bytes, at);
-            if ((TypeCode.isString(code) || TypeCode.isSymbol(code)) && isText(bytes, at, key)) {
+            if ((Amqp10TypeCode.isString(code) || Amqp10TypeCode.isSymbol(code)) && isText(bytes, at, key)) {
                 return value;
             }
             at = end(bytes, value);
@@ -200,8 +200,8 @@ final class EncodedValueReader {
 
     static int section(byte[] bytes, int at) {
         int descriptor = at + 1;
-        return TypeCode.isSymbol(code(bytes, descriptor))
-                ? SectionCode.codeOf(bytes, content(bytes, descriptor), end(bytes, descriptor))
+        return Amqp10TypeCode.isSymbol(code(bytes, descriptor))
+                ? MessageSectionCode.codeOf(bytes, content(bytes, descriptor), end(bytes, descriptor))
                 : (int) integer(bytes, descriptor);
     }
 

@@ -36,7 +36,7 @@ final class EncodedValueValidator {
     private int end(int at, int end, int depth) throws MalformedMessageException {
         require(at, 1, end);
         int code = bytes[at] & 0xFF;
-        if (code == TypeCode.DESCRIBED) {
+        if (code == Amqp10TypeCode.DESCRIBED) {
             checkDepth(depth + 1);
             return end(end(at + 1, end, depth + 1), end, depth + 1);
         }
@@ -45,19 +45,19 @@ final class EncodedValueValidator {
 
     /** Validates a value whose data, excluding the constructor, starts at {@code at}. */
     private int bodyEnd(int at, int code, int end, int depth) throws MalformedMessageException {
-        int width = TypeCode.width(code);
+        int width = Amqp10TypeCode.width(code);
         if (width >= 0) {
             require(at, width, end);
             return at + width;
         }
-        if (width == TypeCode.UNKNOWN) {
+        if (width == Amqp10TypeCode.UNKNOWN) {
             throw new MalformedMessageException("unknown AMQP type code 0x" + Integer.toHexString(code));
         }
         int valueEnd = sizedEnd(at, -width, end);
         switch (code) {
-            case TypeCode.LIST_8, TypeCode.LIST_32, TypeCode.MAP_8, TypeCode.MAP_32 ->
+            case Amqp10TypeCode.LIST_8, Amqp10TypeCode.LIST_32, Amqp10TypeCode.MAP_8, Amqp10TypeCode.MAP_32 ->
                 checkItems(at - width, -width, code, valueEnd, depth + 1);
-            case TypeCode.ARRAY_8, TypeCode.ARRAY_32 -> checkArray(at - width, -width, valueEnd, depth + 1);
+            case Amqp10TypeCode.ARRAY_8, Amqp10TypeCode.ARRAY_32 -> checkArray(at - width, -width, valueEnd, depth + 1);
             default -> { /* no nested values */ }
         }
         return valueEnd;
@@ -87,7 +87,7 @@ final class EncodedValueValidator {
     private void checkItems(int at, int width, int code, int end, int depth) throws MalformedMessageException {
         checkDepth(depth);
         int count = count(at, width, end);
-        if (TypeCode.isMap(code) && (count & 1) != 0) {
+        if (Amqp10TypeCode.isMap(code) && (count & 1) != 0) {
             throw new MalformedMessageException("a map has a key without a value");
         }
         int next = at + width;
@@ -103,14 +103,14 @@ final class EncodedValueValidator {
         int constructor = at + width;
         require(constructor, 1, end);
         int nesting = depth;
-        while (bytes[constructor] == TypeCode.DESCRIBED) {
+        while (bytes[constructor] == Amqp10TypeCode.DESCRIBED) {
             checkDepth(++nesting);
             constructor = end(constructor + 1, end, nesting);
             require(constructor, 1, end);
         }
         int code = bytes[constructor] & 0xFF;
         int elements = constructor + 1;
-        int elementWidth = TypeCode.width(code);
+        int elementWidth = Amqp10TypeCode.width(code);
         if (elementWidth == 0) {
             emptyElements += Math.min(count, MAX_EMPTY_ELEMENTS + 1);
             if (emptyElements > MAX_EMPTY_ELEMENTS) {
@@ -127,7 +127,7 @@ final class EncodedValueValidator {
             for (int i = 0; i < count; i++) {
                 next = bodyEnd(next, code, end, nesting);
             }
-            if (count == 0 && elementWidth == TypeCode.UNKNOWN) {
+            if (count == 0 && elementWidth == Amqp10TypeCode.UNKNOWN) {
                 throw new MalformedMessageException("unknown AMQP type code 0x" + Integer.toHexString(code));
             }
             checkEnd(next, end);
@@ -157,19 +157,19 @@ final class EncodedValueValidator {
     /** Validates a section descriptor and returns its code. */
     int section(int at) throws MalformedMessageException {
         require(at, 2, limit);
-        if (bytes[at] != TypeCode.DESCRIBED) {
+        if (bytes[at] != Amqp10TypeCode.DESCRIBED) {
             throw new MalformedMessageException("expected a message section descriptor");
         }
         int code = bytes[at + 1] & 0xFF;
         long section = -1;
-        if (code == TypeCode.SMALL_ULONG || code == TypeCode.ULONG) {
+        if (code == Amqp10TypeCode.SMALL_ULONG || code == Amqp10TypeCode.ULONG) {
             end(at + 1, limit, 1);
             section = EncodedValueReader.integer(bytes, at + 1);
-        } else if (TypeCode.isSymbol(code)) {
+        } else if (Amqp10TypeCode.isSymbol(code)) {
             int end = end(at + 1, limit, 1);
-            section = SectionCode.codeOf(bytes, EncodedValueReader.content(bytes, at + 1), end);
+            section = MessageSectionCode.codeOf(bytes, EncodedValueReader.content(bytes, at + 1), end);
         }
-        if (!SectionCode.isSection(section)) {
+        if (!MessageSectionCode.isSection(section)) {
             throw new MalformedMessageException("unknown message section descriptor");
         }
         return (int) section;
@@ -184,13 +184,13 @@ final class EncodedValueValidator {
     int outerEnd(int at, boolean map) throws MalformedMessageException {
         require(at, 1, limit);
         int code = bytes[at] & 0xFF;
-        if (map ? !TypeCode.isMap(code) : !TypeCode.isList(code)) {
+        if (map ? !Amqp10TypeCode.isMap(code) : !Amqp10TypeCode.isList(code)) {
             throw new MalformedMessageException("message section must be a " + (map ? "map" : "list"));
         }
-        if (code == TypeCode.LIST_0) {
+        if (code == Amqp10TypeCode.LIST_0) {
             return at + 1;
         }
-        int width = -TypeCode.width(code);
+        int width = -Amqp10TypeCode.width(code);
         int end = sizedEnd(at + 1, width, limit);
         int count = count(at + 1 + width, width, end);
         if (map && (count & 1) != 0) {
@@ -207,7 +207,7 @@ final class EncodedValueValidator {
     /** Checks that a data section's value at {@code at} is binary; returns its end. */
     int binaryEnd(int at) throws MalformedMessageException {
         require(at, 1, limit);
-        if (!TypeCode.isBinary(bytes[at] & 0xFF)) {
+        if (!Amqp10TypeCode.isBinary(bytes[at] & 0xFF)) {
             throw new MalformedMessageException("a data section is not binary");
         }
         return end(at);
@@ -216,7 +216,7 @@ final class EncodedValueValidator {
     /** Validates a list recursively and returns its end. */
     int listEnd(int at) throws MalformedMessageException {
         require(at, 1, limit);
-        if (!TypeCode.isList(bytes[at] & 0xFF)) {
+        if (!Amqp10TypeCode.isList(bytes[at] & 0xFF)) {
             throw new MalformedMessageException("an amqp-sequence section is not a list");
         }
         return end(at);

@@ -34,8 +34,8 @@ final class PortableToAmqp10Converter {
     }
 
     private static void writeAnnotations(Amqp10ValueWriter out, PortableMessage portable, Message message) {
-        out.section(SectionCode.MESSAGE_ANNOTATIONS);
-        int map = out.open(TypeCode.MAP_32);
+        out.section(MessageSectionCode.MESSAGE_ANNOTATIONS);
+        int map = out.open(Amqp10TypeCode.MAP_32);
         int items = 4;
         out.symbol("x-exchange").string(message.exchange());
         out.symbol("x-routing-key").string(message.routingKey());
@@ -70,8 +70,8 @@ final class PortableToAmqp10Converter {
         if (last < 0) {
             return;
         }
-        out.section(SectionCode.PROPERTIES);
-        int list = out.open(TypeCode.LIST_32);
+        out.section(MessageSectionCode.PROPERTIES);
+        int list = out.open(Amqp10TypeCode.LIST_32);
         for (int i = 0; i <= last; i++) {
             boolean omit = PROPERTIES[i] == Property.EXPIRY_TIME && !portable.deaths().isEmpty();
             writeProperty(out, PROPERTIES[i], omit ? null : portable.get(PROPERTIES[i]));
@@ -112,8 +112,8 @@ final class PortableToAmqp10Converter {
         for (Map.Entry<String, Object> header : headers.entrySet()) {
             if (isSimple(header.getValue())) {
                 if (map < 0) {
-                    out.section(SectionCode.APPLICATION_PROPERTIES);
-                    map = out.open(TypeCode.MAP_32);
+                    out.section(MessageSectionCode.APPLICATION_PROPERTIES);
+                    map = out.open(Amqp10TypeCode.MAP_32);
                 }
                 out.string(header.getKey()).value(header.getValue());
                 items += 2;
@@ -131,11 +131,11 @@ final class PortableToAmqp10Converter {
         return switch (body) {
             case Body.Data data -> writeData(out, data);
             case Body.Fields map -> {
-                out.section(SectionCode.AMQP_VALUE).value(map.fields());
+                out.section(MessageSectionCode.AMQP_VALUE).value(map.fields());
                 yield new Body.Data(NO_BYTES);
             }
             case Body.Elements list -> {
-                out.section(SectionCode.AMQP_SEQUENCE).value(list.elements());
+                out.section(MessageSectionCode.AMQP_SEQUENCE).value(list.elements());
                 yield new Body.Data(NO_BYTES);
             }
             case Body.Encoded encoded when isBody(encoded.sections()) -> encoded.sections();
@@ -145,7 +145,7 @@ final class PortableToAmqp10Converter {
     }
 
     private static Body.Data writeData(Amqp10ValueWriter out, Body.Data data) {
-        out.section(SectionCode.DATA).octet(TypeCode.BINARY_32).fourOctets(data.length());
+        out.section(MessageSectionCode.DATA).octet(Amqp10TypeCode.BINARY_32).fourOctets(data.length());
         return data;
     }
 

@@ -11,10 +11,10 @@ final class StringListReader {
     /** Returns whether the value is a list or array containing only strings or symbols. */
     static boolean isStringList(byte[] bytes, int at) {
         int code = EncodedValueReader.code(bytes, at);
-        if (TypeCode.isArray(code)) {
+        if (Amqp10TypeCode.isArray(code)) {
             return isText(EncodedValueReader.code(bytes, EncodedValueReader.firstItem(bytes, at)));
         }
-        if (!TypeCode.isList(code)) {
+        if (!Amqp10TypeCode.isList(code)) {
             return false;
         }
         int item = EncodedValueReader.firstItem(bytes, at);
@@ -28,12 +28,12 @@ final class StringListReader {
     }
 
     private static boolean isText(int code) {
-        return TypeCode.isString(code) || TypeCode.isSymbol(code);
+        return Amqp10TypeCode.isString(code) || Amqp10TypeCode.isSymbol(code);
     }
 
     /** Returns a random-access list. The value must satisfy {@link #isStringList}. */
     static List<String> read(byte[] bytes, int at) {
-        boolean array = TypeCode.isArray(EncodedValueReader.code(bytes, at));
+        boolean array = Amqp10TypeCode.isArray(EncodedValueReader.code(bytes, at));
         int item = EncodedValueReader.firstItem(bytes, at);
         int code = array ? EncodedValueReader.code(bytes, item++) : 0;
         List<String> texts = new ArrayList<>();

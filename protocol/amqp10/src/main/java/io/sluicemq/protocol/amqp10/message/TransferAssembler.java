@@ -76,18 +76,18 @@ public final class TransferAssembler {
 
     /** Continues scanning for the first body section. Malformed input is left for the parser to reject. */
     private boolean findBody() {
-        while (headLength - scanned > 2 && head[scanned] == TypeCode.DESCRIBED) {
+        while (headLength - scanned > 2 && head[scanned] == Amqp10TypeCode.DESCRIBED) {
             int descriptor = scanned + 1;
             int value = shallowEnd(descriptor);
             if (value < 0) {
                 return false;
             }
             int code = EncodedValueReader.code(head, descriptor);
-            if (!TypeCode.isUlong(code) && !TypeCode.isSymbol(code)) {
+            if (!Amqp10TypeCode.isUlong(code) && !Amqp10TypeCode.isSymbol(code)) {
                 return false;
             }
             int section = EncodedValueReader.section(head, scanned);
-            if (section >= SectionCode.DATA && section <= SectionCode.FOOTER) {
+            if (section >= MessageSectionCode.DATA && section <= MessageSectionCode.FOOTER) {
                 return true;
             }
             int end = shallowEnd(value);
@@ -101,8 +101,8 @@ public final class TransferAssembler {
 
     /** Returns the declared end of the value, or -1 if it is incomplete or invalid. */
     private int shallowEnd(int at) {
-        int width = at < headLength ? TypeCode.width(EncodedValueReader.code(head, at)) : TypeCode.UNKNOWN;
-        if (width == TypeCode.UNKNOWN) {
+        int width = at < headLength ? Amqp10TypeCode.width(EncodedValueReader.code(head, at)) : Amqp10TypeCode.UNKNOWN;
+        if (width == Amqp10TypeCode.UNKNOWN) {
             return -1;
         }
         if (width >= 0) {
@@ -112,7 +112,7 @@ public final class TransferAssembler {
         if (from > headLength) {
             return -1;
         }
-        int size = width == TypeCode.SIZE_8
+        int size = width == Amqp10TypeCode.SIZE_8
                 ? EncodedValueReader.code(head, at + 1)
                 : EncodedValueReader.intAt(head, at + 1);
         return size < 0 || size > headLength - from ? -1 : from + size;
@@ -122,12 +122,12 @@ public final class TransferAssembler {
     private long announced(int at) {
         int value = EncodedValueReader.end(head, at + 1);
         int section = EncodedValueReader.section(head, at);
-        if (section != SectionCode.DATA && section != SectionCode.AMQP_VALUE
+        if (section != MessageSectionCode.DATA && section != MessageSectionCode.AMQP_VALUE
                 || headLength - value < 1 + Integer.BYTES) {
             return 0;
         }
         int code = EncodedValueReader.code(head, value);
-        if (code != TypeCode.BINARY_32 && code != TypeCode.STRING_32) {
+        if (code != Amqp10TypeCode.BINARY_32 && code != Amqp10TypeCode.STRING_32) {
             return 0;
         }
         return value - at + 1L + Integer.BYTES + Integer.toUnsignedLong(EncodedValueReader.intAt(head, value + 1));

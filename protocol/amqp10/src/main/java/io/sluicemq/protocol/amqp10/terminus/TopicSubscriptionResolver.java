@@ -52,7 +52,7 @@ final class TopicSubscriptionResolver {
 
     private record Request(
             String linkName, Source requested, DestinationKind kind, SubscriptionInfo info, SourceFilterSet filters,
-            boolean keyHonoured,
+            boolean keyApplied,
             Binding binding,
             boolean global) {}
 
@@ -84,15 +84,15 @@ final class TopicSubscriptionResolver {
             TerminusCallback<ResolvedSource> callback) {
         client.describeExchange(address.name(), BrokerCallbackAdapter.chain(callback, exchange -> {
             boolean byKey = exchange.type().equals("topic") || exchange.type().equals("direct");
-            boolean keyHonoured = byKey && address.key() == null && filters.bindingKey() != null;
-            String key = keyHonoured ? filters.bindingKey() : address.key();
+            boolean keyApplied = byKey && address.key() == null && filters.bindingKey() != null;
+            String key = keyApplied ? filters.bindingKey() : address.key();
             if (key != null && !PublishDestination.fits(key)) {
                 callback.onFailure(Amqp10Error.invalid(
                         "the binding key is longer than " + PublishDestination.MAX_KEY_BYTES + " bytes"));
                 return;
             }
             Binding binding = new Binding(exchange.name(), key == null ? keyForAll(exchange) : key);
-            open(request(linkName, requested, kind, exchange.name(), key, filters, keyHonoured, binding), callback);
+            open(request(linkName, requested, kind, exchange.name(), key, filters, keyApplied, binding), callback);
         }));
     }
 
@@ -102,14 +102,14 @@ final class TopicSubscriptionResolver {
 
     private Request request(
             String linkName, Source requested, DestinationKind kind, String topic, String key, SourceFilterSet filters,
-            boolean keyHonoured,
+            boolean keyApplied,
             Binding binding) {
         boolean shared = has(requested, SHARED);
         SubscriptionInfo info = new SubscriptionInfo(
                 topic, key, filters.selector() == null ? null : filters.selector().text(),
                 filters.noLocal() ? container : null, shared);
         return new Request(
-                linkName, requested, kind, info, filters, keyHonoured, binding, shared && has(requested, GLOBAL));
+                linkName, requested, kind, info, filters, keyApplied, binding, shared && has(requested, GLOBAL));
     }
 
     static boolean has(Source source, Symbol capability) {
@@ -262,7 +262,7 @@ final class TopicSubscriptionResolver {
         Source response = new Source();
         response.setAddress(requested.getAddress());
         response.setDistributionMode(COPY);
-        response.setFilter(request.filters.honoured(request.keyHonoured));
+        response.setFilter(request.filters.honoured(request.keyApplied));
         boolean durable = lifetime == QueueLifetime.DURABLE || lifetime == QueueLifetime.SHARED;
         response.setDurable(durable ? TerminusDurability.CONFIGURATION : TerminusDurability.NONE);
         response.setExpiryPolicy(switch (lifetime) {
@@ -363,9 +363,9 @@ final class TopicSubscriptionResolver {
         }
         client.deleteQueue(source.queue(), true, false,
                 new BrokerCallbackAdapter<>(count -> callback.onSuccess(null), error -> {
-                    boolean othersMayUseIt =
+                    boolean possiblyShared =
                             error instanceof BrokerError.InUse && source.lifetime() != QueueLifetime.LOOKED_UP;
-                    if (othersMayUseIt || error instanceof BrokerError.NotFound) {
+                    if (possiblyShared || error instanceof BrokerError.NotFound) {
                         callback.onSuccess(null);
                     } else {
                         callback.onFailure(Amqp10Error.of(error));

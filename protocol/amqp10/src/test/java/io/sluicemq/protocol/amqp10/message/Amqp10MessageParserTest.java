@@ -172,7 +172,7 @@ final class Amqp10MessageParserTest {
                 SectionBuilder.none().value(1).value(1),
                 SectionBuilder.none().data().value(1),
                 SectionBuilder.none().sequence().data(),
-                SectionBuilder.none().section(SectionCode.FOOTER, Map.of()).data(),
+                SectionBuilder.none().section(MessageSectionCode.FOOTER, Map.of()).data(),
                 // no sections
                 SectionBuilder.none().raw(0x40),
                 SectionBuilder.none().raw(0),
@@ -186,10 +186,10 @@ final class Amqp10MessageParserTest {
                 SectionBuilder.none().properties(1),
                 SectionBuilder.none().properties(null, "user"),
                 SectionBuilder.none().properties(null, null, new Symbol("to")),
-                SectionBuilder.none().section(SectionCode.MESSAGE_ANNOTATIONS, Map.of("text", 1)),
-                SectionBuilder.none().section(SectionCode.APPLICATION_PROPERTIES, Map.of(new Symbol("a"), 1)),
-                SectionBuilder.none().section(SectionCode.DATA, "text"),
-                SectionBuilder.none().section(SectionCode.AMQP_SEQUENCE, Map.of()),
+                SectionBuilder.none().section(MessageSectionCode.MESSAGE_ANNOTATIONS, Map.of("text", 1)),
+                SectionBuilder.none().section(MessageSectionCode.APPLICATION_PROPERTIES, Map.of(new Symbol("a"), 1)),
+                SectionBuilder.none().section(MessageSectionCode.DATA, "text"),
+                SectionBuilder.none().section(MessageSectionCode.AMQP_SEQUENCE, Map.of()),
                 SectionBuilder.none().annotations(Map.of("x-cc", List.of(1))),
                 SectionBuilder.none().annotations(Map.of("x-opt-delivery-delay", "soon")),
                 // sizes and counts: too large, negative, underfilled, odd, too deep, zero-width

@@ -7,7 +7,7 @@ import io.sluicemq.api.PortableMessage;
 import io.sluicemq.api.value.CodePoint;
 import io.sluicemq.api.value.Timestamp;
 import io.sluicemq.api.value.UnsignedInteger;
-import io.sluicemq.protocol.amqp091.Amqp091Format;
+import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicPropertiesEditor;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
@@ -44,7 +44,7 @@ final class ConversionPropertiesIT {
         PortableMessage.Body.Data body = content.body();
         BasicProperties properties = BasicProperties.of(content.properties().bytes());
         return new Message(
-                Amqp091Format.INSTANCE,
+                Amqp091MessageFormat.INSTANCE,
                 "",
                 "q",
                 List.of(),
@@ -173,7 +173,7 @@ final class ConversionPropertiesIT {
     void shouldRoundTripAmqp091Messages(@ForAll("contents") BasicProperties properties, @ForAll byte[] body)
             throws MalformedMessageException {
         Message message = new Message(
-                Amqp091Format.INSTANCE, "e", "k", List.of(), properties.bytes(), body, true, 0, Message.NO_TTL, null);
+                Amqp091MessageFormat.INSTANCE, "e", "k", List.of(), properties.bytes(), body, true, 0, Message.NO_TTL, null);
 
         Message converted = to10(message);
         ProtonReader.sections(MessageCodecPropertiesIT.sent(converted));
@@ -202,7 +202,7 @@ final class ConversionPropertiesIT {
         BasicPropertiesEditor editor = BasicProperties.EMPTY.edit();
         editor.set(BasicProperty.TYPE, "amqp-1.0");
         Message message = new Message(
-                Amqp091Format.INSTANCE,
+                Amqp091MessageFormat.INSTANCE,
                 "e",
                 "k",
                 List.of(),

@@ -24,15 +24,15 @@ final class SectionBuilder {
     }
 
     SectionBuilder header(Object... fields) {
-        return section(SectionCode.HEADER, Arrays.asList(fields));
+        return section(MessageSectionCode.HEADER, Arrays.asList(fields));
     }
 
     SectionBuilder deliveryAnnotations(Map<Symbol, Object> map) {
-        return section(SectionCode.DELIVERY_ANNOTATIONS, map);
+        return section(MessageSectionCode.DELIVERY_ANNOTATIONS, map);
     }
 
     SectionBuilder annotations(Map<String, ?> map) {
-        return section(SectionCode.MESSAGE_ANNOTATIONS, symbols(map));
+        return section(MessageSectionCode.MESSAGE_ANNOTATIONS, symbols(map));
     }
 
     static Map<Symbol, Object> symbols(Map<String, ?> map) {
@@ -42,23 +42,23 @@ final class SectionBuilder {
     }
 
     SectionBuilder properties(Object... fields) {
-        return section(SectionCode.PROPERTIES, Arrays.asList(fields));
+        return section(MessageSectionCode.PROPERTIES, Arrays.asList(fields));
     }
 
     SectionBuilder headers(Map<String, ?> map) {
-        return section(SectionCode.APPLICATION_PROPERTIES, map);
+        return section(MessageSectionCode.APPLICATION_PROPERTIES, map);
     }
 
     SectionBuilder data(byte... bytes) {
-        return section(SectionCode.DATA, new Binary(bytes));
+        return section(MessageSectionCode.DATA, new Binary(bytes));
     }
 
     SectionBuilder sequence(Object... elements) {
-        return section(SectionCode.AMQP_SEQUENCE, Arrays.asList(elements));
+        return section(MessageSectionCode.AMQP_SEQUENCE, Arrays.asList(elements));
     }
 
     SectionBuilder value(Object value) {
-        return section(SectionCode.AMQP_VALUE, value);
+        return section(MessageSectionCode.AMQP_VALUE, value);
     }
 
     SectionBuilder section(int code, Object value) {
@@ -97,23 +97,23 @@ final class SectionBuilder {
                         .injectNull(0.3),
                 Arbitraries.integers().between(0, 3))
                 .as((durable, priority, ttl, fields) -> none()
-                        .section(SectionCode.HEADER, Arrays.asList(durable, priority, ttl).subList(0, fields)).bytes());
+                        .section(MessageSectionCode.HEADER, Arrays.asList(durable, priority, ttl).subList(0, fields)).bytes());
         Arbitrary<byte[]> body = Arbitraries.oneOf(
                 Arbitraries.just(new byte[0]),
                 TypedValueArbitraries.binaries().list().ofMinSize(1).ofMaxSize(3)
-                        .map(list -> all(SectionCode.DATA, list)),
+                        .map(list -> all(MessageSectionCode.DATA, list)),
                 TypedValueArbitraries.any(2).list().ofMaxSize(3).list().ofMinSize(1).ofMaxSize(2)
-                        .map(list -> all(SectionCode.AMQP_SEQUENCE, list)),
+                        .map(list -> all(MessageSectionCode.AMQP_SEQUENCE, list)),
                 TypedValueArbitraries.any(3).map(value -> none().value(value).bytes()));
         return Combinators.combine(
                 maybe(header),
                 maybe(annotations.map(map -> none().deliveryAnnotations(map).bytes())),
-                maybe(annotations.map(map -> none().section(SectionCode.MESSAGE_ANNOTATIONS, map).bytes())),
+                maybe(annotations.map(map -> none().section(MessageSectionCode.MESSAGE_ANNOTATIONS, map).bytes())),
                 maybe(properties()),
                 maybe(TypedValueArbitraries.map(TypedValueArbitraries.simple())
                         .map(map -> none().headers(map).bytes())),
                 body,
-                maybe(annotations.map(map -> none().section(SectionCode.FOOTER, map).bytes())))
+                maybe(annotations.map(map -> none().section(MessageSectionCode.FOOTER, map).bytes())))
                 .as((h, d, m, p, a, b, f) -> join(h, d, m, p, a, b, f));
     }
 
@@ -148,7 +148,7 @@ final class SectionBuilder {
                 symbol.list().ofSize(2),
                 time.list().ofSize(2),
                 Combinators.combine(text, text).as((a, b) -> Arrays.asList(a, b)),
-                Arbitraries.integers().between(0, SectionCode.PROPERTIES_FIELDS))
+                Arbitraries.integers().between(0, MessageSectionCode.PROPERTIES_FIELDS))
                 .as((id, user, texts, correlation, types, times, groups, fields) -> {
                     List<Object> list = new ArrayList<>();
                     list.add(id);
@@ -160,7 +160,7 @@ final class SectionBuilder {
                     list.add(groups.get(0));
                     list.add(new UnsignedInteger.OfInt(fields));
                     list.add(groups.get(1));
-                    return none().section(SectionCode.PROPERTIES, list.subList(0, fields)).bytes();
+                    return none().section(MessageSectionCode.PROPERTIES, list.subList(0, fields)).bytes();
                 });
     }
 

@@ -3,7 +3,7 @@ package io.sluicemq.protocol.amqp10.terminus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.DeadLetterSettings;
-import io.sluicemq.broker.flow.AddressSettings;
+import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import java.util.List;
 import java.util.Map;

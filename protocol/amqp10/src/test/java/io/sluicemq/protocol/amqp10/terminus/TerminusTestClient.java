@@ -21,8 +21,8 @@ import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
-import io.sluicemq.broker.flow.AddressSettings;
-import io.sluicemq.broker.recovery.BrokerStore;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.sim.ManualWorkerScheduler;
 import io.sluicemq.store.sim.SimulatedDisk;
@@ -55,7 +55,7 @@ final class TerminusTestClient {
         private final SimulatedDisk disk;
         private final AddressSettings settings;
         private final ManualWorkerScheduler workers = new ManualWorkerScheduler(loops::nanoTime);
-        private final BrokerStore store;
+        private final RecoveredBrokerState store;
         private int names;
 
         BrokerFixture() {
@@ -70,7 +70,7 @@ final class TerminusTestClient {
             this.settings = settings;
             this.disk = disk;
             try {
-                store = BrokerStore.open(
+                store = RecoveredBrokerState.open(
                         disk, JournalOptions.defaults().withSegmentBytes(64 << 10).withMaxRecordBytes(64 << 10),
                         workers);
             } catch (IOException e) {

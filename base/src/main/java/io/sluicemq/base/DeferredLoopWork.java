@@ -1,0 +1,106 @@
+package io.sluicemq.base;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The work deferred to the end of an event loop iteration: one batch per target loop, and the end-of-iteration hooks.
+ * Used by all {@link Loop} implementations.
+ *
+ * <p>Invariant: while work is pending, exactly one call to {@link #end} has been requested.
+ */
+@LoopOwned
+public final class DeferredLoopWork {
+
+    private final Loop loop;
+    private final Runnable requestEnd;
+    private final TaskFailureHandler failures;
+    private final List<@Nullable Batch> batches = new ArrayList<>();
+    private List<Runnable> hooks = new ArrayList<>();
+    private List<Runnable> spareHooks = new ArrayList<>();
+    private boolean endRequested;
+
+    /** Creates the state for {@code loop}; {@code requestEnd} must schedule {@link #end} after the current work. */
+    public DeferredLoopWork(Loop loop, Runnable requestEnd, TaskFailureHandler failures) {
+        this.loop = loop;
+        this.requestEnd = requestEnd;
+        this.failures = failures;
+    }
+
+    /** Implements {@link Loop#send} for a target other than the owning loop. */
+    public void send(Loop target, Runnable item) {
+        int index = target.index();
+        while (batches.size() <= index) {
+            batches.add(null);
+        }
+        Batch batch = batches.get(index);
+        if (batch == null) {
+            batch = new Batch(target, failures);
+            batches.set(index, batch);
+            requestEnd();
+        }
+        batch.add(item);
+    }
+
+    /** Implements {@link Loop#atIterationEnd}. */
+    public void atEnd(Runnable hook) {
+        hooks.add(hook);
+        requestEnd();
+    }
+
+    /** Runs the hooks, then submits each batch to its target loop. */
+    public void end() {
+        endRequested = false;
+        List<Runnable> due = hooks;
+        hooks = spareHooks;
+        for (int i = 0; i < due.size(); i++) {
+            failures.runGuarded(due.get(i));
+        }
+        due.clear();
+        spareHooks = due;
+        for (int i = 0; i < batches.size(); i++) {
+            Batch batch = batches.get(i);
+            if (batch != null) {
+                batches.set(i, null);
+                batch.target.execute(batch);
+            }
+        }
+    }
+
+    private void requestEnd() {
+        if (!endRequested) {
+            assert loop.isCurrent() : "loop iteration accessed from another thread";
+            endRequested = true;
+            requestEnd.run();
+        }
+    }
+
+    /** One iteration's tasks for one target loop. Filled by the sender, run once by the target. */
+    private static final class Batch implements Runnable {
+
+        private final Loop target;
+        private final TaskFailureHandler failures;
+        private Runnable[] items = new Runnable[16];
+        private int size;
+
+        Batch(Loop target, TaskFailureHandler failures) {
+            this.target = target;
+            this.failures = failures;
+        }
+
+        void add(Runnable item) {
+            if (size == items.length) {
+                items = java.util.Arrays.copyOf(items, size * 2);
+            }
+            items[size++] = item;
+        }
+
+        @Override
+        public void run() {
+            for (int i = 0; i < size; i++) {
+                failures.runGuarded(items[i]);
+            }
+        }
+    }
+}

@@ -1,0 +1,44 @@
+package io.sluicemq.broker.capacity;
+
+/**
+ * The size limits of an address and the policy applied when it is full. Any limit may be {@link #NONE}.
+ *
+ * @param maxBytes includes headers and {@link io.sluicemq.api.Message#OVERHEAD_BYTES}; with {@link AddressFullPolicy#PAGE},
+ *     this and {@code maxMessages} count only messages in memory
+ * @param resumeThresholdPercent blocked producers resume when usage falls to this percentage of the limit
+ * @param pageLimitBytes with {@link AddressFullPolicy#PAGE}, the size in memory and on disk at which producers block
+ * @param blockTimeoutNanos how long a publish may be blocked before it is rejected
+ * @param closesChannel whether exceeding the limit on parked publishes closes the channel instead of pausing reads
+ */
+public record AddressLimits(
+        long maxBytes,
+        long maxMessages,
+        AddressFullPolicy policy,
+        int resumeThresholdPercent,
+        long pageLimitBytes,
+        long blockTimeoutNanos,
+        boolean closesChannel) {
+
+    /** No limit. */
+    public static final long NONE = -1;
+
+    /** Whether a matching exchange needs an account. Page and ring policies apply only to queues. */
+    public boolean limitsExchanges() {
+        return switch (policy) {
+            case BLOCK, DROP, FAIL -> maxBytes != NONE || maxMessages != NONE;
+            case PAGE, RING -> false;
+        };
+    }
+
+    public static final int DEFAULT_RESUME_THRESHOLD_PERCENT = 80;
+
+    /** The default for addresses without settings. */
+    public static final AddressLimits UNLIMITED =
+            new AddressLimits(NONE, NONE, AddressFullPolicy.PAGE, DEFAULT_RESUME_THRESHOLD_PERCENT, NONE, NONE, false);
+
+    /** Returns blocking limits on the total of all addresses in a virtual host. */
+    public static AddressLimits ofVirtualHost(long maxBytes, long maxMessages) {
+        return new AddressLimits(
+                maxBytes, maxMessages, AddressFullPolicy.BLOCK, DEFAULT_RESUME_THRESHOLD_PERCENT, NONE, NONE, false);
+    }
+}

@@ -1,0 +1,100 @@
+package io.sluicemq.broker.capacity;
+
+import java.util.List;
+
+/**
+ * A snapshot of an address: its usage, blocked producers and consumers.
+ *
+ * @param kind {@code queue}, {@code exchange} or {@code virtual host}
+ * @param limits the limits without temporary slow-consumer overrides
+ * @param usedBytes stored plus reserved, like {@code usedMessages}
+ * @param highestBytes peak usage since the address first had a limit
+ * @param creditBytes the part reserved for unused producer credit, like {@code creditMessages}
+ * @param droppedMessages messages dropped by the full policy
+ * @param refusedMessages messages rejected by the full policy
+ * @param waiting the blocked producers, in service order
+ * @param queues the queues that hold the address's messages
+ */
+public record AddressState(
+        String virtualHost,
+        String address,
+        String kind,
+        AddressLimits limits,
+        long usedBytes,
+        long usedMessages,
+        long highestBytes,
+        long creditBytes,
+        long creditMessages,
+        long droppedMessages,
+        long refusedMessages,
+        List<BlockedProducer> waiting,
+        List<QueueState> queues) {
+
+    /**
+     * A producer waiting for capacity.
+     *
+     * @param producer for example {@code channel 1}
+     * @param limit the cause: a limit such as {@code max-size-bytes 1000000}, or a slow consumer
+     * @param waitingMillis how long the oldest publish has been blocked
+     * @param position one-based position at the gate
+     * @param parkedMessages blocked publishes; 0 if the producer is only waiting for credit
+     */
+    public record BlockedProducer(
+            String connection,
+            String producer,
+            String limit,
+            long waitingMillis,
+            int position,
+            int parkedMessages,
+            long parkedBytes) {}
+
+    /**
+     * A queue of the address and its consumers.
+     *
+     * @param delayedMessages messages scheduled for later delivery
+     * @param consumerRule the slow-consumer settings, or null
+     * @param paused whether an operator has paused delivery
+     */
+    public record QueueState(
+            String name, long readyMessages, long delayedMessages, long unsettledMessages,
+            SlowConsumerSettings consumerRule,
+            List<ConsumerState> consumers, boolean paused) {
+
+        public QueueState(
+                String name, long readyMessages, long delayedMessages, long unsettledMessages,
+                SlowConsumerSettings consumerRule, List<ConsumerState> consumers) {
+            this(name, readyMessages, delayedMessages, unsettledMessages, consumerRule, consumers, false);
+        }
+
+        public QueueState(
+                String name, long readyMessages, long delayedMessages, long unsettledMessages,
+                List<ConsumerState> consumers) {
+            this(name, readyMessages, delayedMessages, unsettledMessages, null, consumers);
+        }
+    }
+
+    /**
+     * A consumer of a queue.
+     *
+     * @param settledPerSecond the acknowledgement rate during the sampling interval
+     * @param measure null if the queue has no slow-consumer settings
+     */
+    public record ConsumerState(
+            String connection, String tag, long unsettledMessages, double settledPerSecond, ConsumerLag measure) {
+
+        public ConsumerState(String connection, String tag, long unsettledMessages, double settledPerSecond) {
+            this(connection, tag, unsettledMessages, settledPerSecond, null);
+        }
+    }
+
+    /**
+     * The values compared with the slow-consumer thresholds.
+     *
+     * @param messages ready and unacknowledged messages, whose total size is {@code bytes}
+     * @param oldestMillis age of the oldest message; 0 if no age threshold is set
+     * @param perSecond the consumption rate since the last check; negative if unknown
+     * @param slowMillis how long the consumer has been slow; negative if it is not
+     */
+    public record ConsumerLag(
+            long messages, long bytes, long oldestMillis, double perSecond, long slowMillis) {}
+}

@@ -1,0 +1,35 @@
+package io.sluicemq.broker.capacity;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.RefCount;
+
+/** A message's usage in its exchange's account: its size once, plus one entry per additional queue. Thread-safe. */
+public final class ExchangeUsageCharge implements MessageCapacityCharge {
+
+    private final CapacityAccount account;
+    private final int sizeBytes;
+    private final RefCount queues;
+
+    /** The caller must already have reserved {@link #bytes} for this number of queues. */
+    public ExchangeUsageCharge(CapacityAccount account, int sizeBytes, int queues) {
+        this.account = account;
+        this.sizeBytes = sizeBytes;
+        this.queues = new RefCount(queues);
+    }
+
+    /** Returns the accounted size of a message routed to this number of queues. */
+    public static long bytes(long sizeBytes, int queues) {
+        return queues == 0 ? 0 : sizeBytes + (queues - 1L) * Message.ENTRY_BYTES;
+    }
+
+    @Override
+    public void onRemoved(Loop loop) {
+        if (queues.release()) {
+            account.release(loop, sizeBytes, 1);
+        } else {
+            account.release(loop, Message.ENTRY_BYTES, 0);
+        }
+    }
+}

@@ -1,2 +1,0 @@
-/** Flow control: address limits and policies, capacity accounting, and the gates at which blocked producers wait. */
-package io.sluicemq.broker.flow;

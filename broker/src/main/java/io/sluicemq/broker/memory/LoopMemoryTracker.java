@@ -1,0 +1,126 @@
+package io.sluicemq.broker.memory;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
+import io.sluicemq.broker.metrics.LoopCounters;
+import io.sluicemq.broker.queue.Queue;
+import java.util.Collection;
+
+/** Accounts for one loop's message memory and reports it to the {@link MemoryBudget}. Owned by that loop. */
+@LoopOwned
+public final class LoopMemoryTracker {
+
+    private static final long REPORT_THRESHOLD_BYTES = 64L << 10;
+    private static final long MIN_SHARE_BYTES = 4096;
+    private static final long MIN_RESIDENT_BYTES = 16L << 10;
+    private static final long MAX_RESIDENT_BYTES = 4L << 20;
+
+    final Loop loop;
+    final Collection<Queue> queues;
+    private final MemoryBudget budget;
+    private final LoopCounters counters;
+    private final ResourceAlarmMonitor alarms;
+    private final PageOutScheduler pageOuts;
+    private boolean tight;
+    private boolean low;
+    private long unreportedBytes;
+    private long unreportedLargeBytes;
+
+    LoopMemoryTracker(
+            MemoryBudget budget, Loop loop, Collection<Queue> queues, LoopCounters counters,
+            ResourceAlarmMonitor alarms) {
+        this.budget = budget;
+        this.loop = loop;
+        this.queues = queues;
+        this.counters = counters;
+        this.alarms = alarms;
+        this.pageOuts = new PageOutScheduler(loop);
+    }
+
+    public MemoryBudget budget() {
+        return budget;
+    }
+
+    public PageOutScheduler pageOuts() {
+        return pageOuts;
+    }
+
+    /** Charges one message. */
+    public void charge(long bytes) {
+        adjust(bytes, MemoryBudget.largePart(bytes));
+    }
+
+    /** Undoes a {@link #charge} of the same size. */
+    public void release(long bytes) {
+        adjust(-bytes, -MemoryBudget.largePart(bytes));
+    }
+
+    /** Adjusts usage that does not belong to large messages. */
+    public void adjust(long deltaBytes) {
+        adjust(deltaBytes, 0);
+    }
+
+    /** @param largeDeltaBytes the part of the change that belongs to large messages */
+    public void adjust(long deltaBytes, long largeDeltaBytes) {
+        counters.messageBytes += deltaBytes;
+        unreportedBytes += deltaBytes;
+        unreportedLargeBytes += largeDeltaBytes;
+        if (Math.abs(unreportedBytes) >= REPORT_THRESHOLD_BYTES
+                || Math.abs(unreportedLargeBytes) >= REPORT_THRESHOLD_BYTES) {
+            long bytes = unreportedBytes;
+            long largeBytes = unreportedLargeBytes;
+            unreportedBytes = 0;
+            unreportedLargeBytes = 0;
+            budget.changed(loop, bytes, largeBytes);
+        }
+    }
+
+    /** Whether broker-wide usage exceeds half the budget. */
+    public boolean isTight() {
+        return tight;
+    }
+
+    /** Whether broker-wide usage exceeds the budget, so that queues must page out. */
+    public boolean isLow() {
+        return low;
+    }
+
+    void onTightChanged(boolean nowTight) {
+        tight = nowTight;
+    }
+
+    void onPressureChanged(boolean nowLow, boolean blocking) {
+        alarms.memoryAlarm(blocking ? budget.reason() : null);
+        if (low != nowLow) {
+            low = nowLow;
+            // Use a separate task: the caller may be a queue in the middle of an update.
+            loop.execute(this::notifyQueues);
+        }
+    }
+
+    private void notifyQueues() {
+        if (low) {
+            pageOuts.addLargestFirst(queues);
+        } else {
+            for (Queue queue : queues.toArray(Queue[]::new)) {
+                queue.onMemoryRecovered();
+            }
+        }
+    }
+
+    /** The bytes of ready messages that each queue may keep in memory before paging. */
+    public long maxResidentBytes() {
+        return Math.max(MIN_RESIDENT_BYTES, maxResidentBytesWhenLow());
+    }
+
+    /** The same limit without its minimum, so that all queues together use at most a quarter of the budget. */
+    public long maxResidentBytesWhenLow() {
+        return Math.min(budget.bytesPerLoop() / 4 / Math.max(1, queues.size()), MAX_RESIDENT_BYTES);
+    }
+
+    /** The bytes that each of this loop's sessions may buffer outside queues; in total an eighth of the budget. */
+    public long fairShareBytes(int sessions) {
+        return Math.max(MIN_SHARE_BYTES, budget.bytesPerLoop() / 8 / Math.max(1, sessions));
+    }
+}

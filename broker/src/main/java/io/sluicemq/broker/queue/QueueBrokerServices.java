@@ -1,0 +1,24 @@
+package io.sluicemq.broker.queue;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.broker.queue.context.DeadLetterSink;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
+import io.sluicemq.broker.queue.context.QueueMetricsRecorder;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerListener;
+
+/** The services that a queue needs from the broker. Called on the queue's loop. */
+public interface QueueBrokerServices extends QueueMemoryAccounting, QueueMetricsRecorder, SlowConsumerListener {
+
+    /** Called once, on any loop, while the queue is being constructed. */
+    QueueJournal journalFor(Queue queue);
+
+    /** Called once, on any loop, while the queue is being constructed. */
+    DeadLetterSink deadLettersFor(Queue queue);
+
+    /** Called on the completion's loop when a client awaits the result of a settlement. */
+    void onSettling(Completion completion);
+
+    /** Removes a deleted queue from the topology. */
+    void onRemoved(Queue queue);
+}

@@ -1,0 +1,75 @@
+package io.sluicemq.broker.recovery;
+
+import io.sluicemq.store.CorruptJournalException;
+import io.sluicemq.store.Journal;
+import io.sluicemq.store.JournalOptions;
+import io.sluicemq.store.RecoveryReport;
+import io.sluicemq.store.JournalWorkerScheduler;
+import io.sluicemq.store.disk.Disk;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.Collection;
+
+/**
+ * An open journal and the state recovered from it, from which the engine starts. Close it after the engine's final
+ * checkpoint and before the loops stop.
+ */
+public final class RecoveredBrokerState implements AutoCloseable {
+
+    private final Journal journal;
+    private final JournalReplayer recovery;
+
+    private RecoveredBrokerState(Journal journal, JournalReplayer recovery) {
+        this.journal = journal;
+        this.recovery = recovery;
+    }
+
+    /**
+     * Opens the journal and replays it from the last checkpoint. Blocks; needs exclusive use of the data directory.
+     *
+     * @throws CorruptJournalException if durable data is missing; no file is modified
+     * @throws IOException if the journal is unreadable or contains records unknown to this version
+     */
+    public static RecoveredBrokerState open(Disk disk, JournalOptions options, JournalWorkerScheduler workers) throws IOException {
+        JournalReplayer recovery = new JournalReplayer();
+        try {
+            Journal journal = Journal.open(disk, options, workers, recovery);
+            recovery.finish(journal);
+            return new RecoveredBrokerState(journal, recovery);
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
+        }
+    }
+
+    public RecoveryReport report() {
+        return journal.recovery();
+    }
+
+    /** Names of the virtual hosts with recovered queues or exchanges. */
+    public Collection<String> virtualHosts() {
+        return recovery.hosts();
+    }
+
+    public int queues() {
+        return recovery.queueCount();
+    }
+
+    /** The number of recovered messages in all queues. */
+    public long messages() {
+        return recovery.messageCount();
+    }
+
+    public Journal journal() {
+        return journal;
+    }
+
+    public JournalReplayer recovery() {
+        return recovery;
+    }
+
+    /** Flushes and syncs the journal, blocking until done. Later appends are rejected. */
+    @Override
+    public void close() {
+        journal.close();
+    }
+}

@@ -1,0 +1,88 @@
+package io.sluicemq.broker.routing;
+
+import java.util.Arrays;
+
+/**
+ * The target queues of a message, deduplicated by identity. Calls to {@link RoutingTable#route} accumulate until
+ * {@link #clear()}. Reused by one caller so that routing does not allocate.
+ */
+public final class TargetQueueSet<Q> {
+
+    private final DistinctList<Q> queues = new DistinctList<>();
+
+    // Scratch state, empty between routing calls.
+
+    /** Exchanges in the order visited. */
+    private final DistinctList<Exchange<Q>> visited = new DistinctList<>();
+
+    /** Names of destination exchanges still to be resolved. */
+    private String[] reached = new String[8];
+
+    private int reachedCount;
+
+    private final TopicMatcher<Q> topicMatcher = new TopicMatcher<>();
+
+    public int size() {
+        return queues.size();
+    }
+
+    public boolean isEmpty() {
+        return queues.size() == 0;
+    }
+
+    /** The order of the queues is unspecified. */
+    public Q get(int index) {
+        return queues.get(index);
+    }
+
+    /** Returns false if the queue is already present. */
+    public boolean add(Q queue) {
+        return queues.add(queue);
+    }
+
+    /** Also resets scratch state left behind if the header source threw an exception. */
+    public void clear() {
+        queues.clear();
+        visited.clear();
+        Arrays.fill(reached, 0, reachedCount, null);
+        reachedCount = 0;
+    }
+
+    void addAll(BindingTargets<Q> targets) {
+        ImmutableMultiset<Q> all = targets.queues;
+        for (int i = 0; i < all.chunkCount(); i++) {
+            queues.addAll(all.chunk(i));
+        }
+        ImmutableMultiset<String> exchanges = targets.exchanges;
+        for (int i = 0; i < exchanges.chunkCount(); i++) {
+            for (Object name : exchanges.chunk(i)) {
+                reach((String) name);
+            }
+        }
+    }
+
+    void reach(String exchange) {
+        if (reachedCount == reached.length) {
+            reached = Arrays.copyOf(reached, 2 * reachedCount);
+        }
+        reached[reachedCount++] = exchange;
+    }
+
+    /** Removes and returns an unresolved exchange name, or null. */
+    String pollExchange() {
+        if (reachedCount == 0) {
+            return null;
+        }
+        String name = reached[--reachedCount];
+        reached[reachedCount] = null;
+        return name;
+    }
+
+    DistinctList<Exchange<Q>> visited() {
+        return visited;
+    }
+
+    TopicMatcher<Q> topicMatcher() {
+        return topicMatcher;
+    }
+}

@@ -1,0 +1,368 @@
+package io.sluicemq.broker.vhost;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Message;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.confirm.CompletionParticipant;
+import io.sluicemq.broker.deadletter.DeadLetterPublisher;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.memory.MemoryBudget;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.QueueBrokerServices;
+import io.sluicemq.broker.queue.context.DeadLetterSink;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
+import io.sluicemq.store.JournalReadCallback;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+
+/** Connects the queues of one virtual host on one loop to the journal, dead-lettering and statistics. */
+@LoopOwned
+public final class VirtualHostQueueServices implements QueueBrokerServices {
+
+    private final VirtualHost host;
+    private final LoopContext context;
+    private final DeadLetterPublisher deadLetters;
+
+    VirtualHostQueueServices(VirtualHost host, LoopContext context) {
+        this.host = host;
+        this.context = context;
+        this.deadLetters = new DeadLetterPublisher(host, context);
+        context.journalBackpressure.addCapacityListener(deadLetters::onJournalCapacity);
+    }
+
+    public AdmissionController admission() {
+        return deadLetters.admission();
+    }
+
+    @Override
+    public void onRemoved(Queue queue) {
+        context.counters.queues--;
+        context.queues.remove(queue);
+        context.periodicTasks.cancel(queue);
+        if (queue.id() != 0) {
+            context.queuesById.remove(queue.id());
+        }
+        if (queue.isJournaled()) {
+            context.journal().append(new TopologyRecord.QueueDeleted(queue.id()));
+        }
+        host.queueRemoved(context.loop, queue);
+    }
+
+    @Override
+    public void onSettling(Completion completion) {
+        context.notifyParticipant(CompletionParticipant.Command.SETTLE, completion);
+    }
+
+    @Override
+    public long maxResidentBytes() {
+        return context.memory.maxResidentBytes();
+    }
+
+    @Override
+    public long lowMemoryResidentBytes() {
+        return context.memory.maxResidentBytesWhenLow();
+    }
+
+    @Override
+    public boolean isMemoryTight() {
+        return context.memory.isTight();
+    }
+
+    @Override
+    public boolean isMemoryLow() {
+        return context.memory.isLow();
+    }
+
+    @Override
+    public void addIndexBytes(long delta) {
+        context.memory.adjust(delta);
+    }
+
+    @Override
+    public void retain(Message message) {
+        context.memory.charge(message.isShared() ? Message.ENTRY_BYTES : message.sizeBytes());
+    }
+
+    @Override
+    public void releaseUnretained(Message message) {
+        if (message.isShared() && message.releaseShare()) {
+            context.memory.release(message.sizeBytes());
+        }
+    }
+
+    @Override
+    public void release(Message message) {
+        if (!message.isShared()) {
+            context.memory.release(message.sizeBytes());
+            return;
+        }
+        context.memory.release(Message.ENTRY_BYTES);
+        if (message.releaseShare()) {
+            context.memory.release(message.sizeBytes());
+        }
+    }
+
+    @Override
+    public void updateInFlight(long bytesBefore, long bytesNow) {
+        context.memory.adjust(
+                bytesNow - bytesBefore, MemoryBudget.largePart(bytesNow) - MemoryBudget.largePart(bytesBefore));
+    }
+
+    @Override
+    public void onAcknowledged() {
+        context.counters.acknowledged++;
+    }
+
+    @Override
+    public void onDelivered(boolean redelivered) {
+        context.counters.delivered++;
+        if (redelivered) {
+            context.counters.redelivered++;
+        }
+    }
+
+    @Override
+    public void onDropped(DeadLetterEvent.Reason reason) {
+        switch (reason) {
+            case MAX_LENGTH -> context.counters.droppedByLimit++;
+            case EXPIRED -> context.counters.droppedByExpiry++;
+            case REJECTED, DELIVERY_LIMIT -> context.counters.droppedByRejection++;
+        }
+    }
+
+    @Override
+    public void onDroppedByPolicy() {
+        context.counters.droppedByPolicy++;
+    }
+
+    @Override
+    public void onDroppedOldest() {
+        context.counters.droppedByPolicy++;
+        context.counters.droppedByRing++;
+    }
+
+    @Override
+    public void onPagedOut(long bytes) {
+        context.counters.pagedOut++;
+        context.counters.pagedOutBytes += bytes;
+    }
+
+    @Override
+    public void addCounts(int consumers, int ready, int unsettled) {
+        context.counters.consumers += consumers;
+        context.counters.readyMessages += ready;
+        context.counters.unsettledMessages += unsettled;
+    }
+
+    @Override
+    public void onSlow(SlowConsumerEvent consumer, SlowConsumerEvent.Action action) {
+        context.counters.slowConsumers++;
+        context.counters.slowConsumersFound++;
+        context.metrics.slowConsumers.count(action);
+        if (action == SlowConsumerEvent.Action.DISCONNECT || action == SlowConsumerEvent.Action.DISCONNECT_AND_KEEP) {
+            context.counters.consumersDisconnected++;
+        }
+        context.metrics.slowConsumers.slow(consumer, action);
+    }
+
+    @Override
+    public void onSlowEnded(SlowConsumerEvent consumer, SlowConsumerEvent.EndReason end) {
+        context.counters.slowConsumers--;
+        context.metrics.slowConsumers.ended(consumer, end);
+    }
+
+    @Override
+    public void onRingDrops(QueueContext queue, long messages, long bytes, long sinceMillis, long shortfallMessages,
+            long shortfallBytes) {
+        context.metrics.slowConsumers.cycled(queue, messages, bytes, sinceMillis, shortfallMessages, shortfallBytes);
+    }
+
+    @Override
+    public void addScheduled(int delta) {
+        context.counters.delayedMessages += delta;
+    }
+
+    @Override
+    public DeadLetterSink deadLettersFor(Queue queue) {
+        return new QueueDeadLetterSink(queue);
+    }
+
+    @Override
+    public QueueJournal journalFor(Queue queue) {
+        return new QueueJournalAdapter(queue);
+    }
+
+    private final class QueueDeadLetterSink implements DeadLetterSink {
+
+        private final Queue queue;
+
+        QueueDeadLetterSink(Queue queue) {
+            this.queue = queue;
+        }
+
+        @Override
+        public void deadLetter(
+                Message message, DeadLetterEvent.Reason reason, long position, int share,
+                Completion completion) {
+            deadLetters.send(queue, message, reason, position, share, completion);
+        }
+
+        @Override
+        public boolean hasBlockedDeadLetters() {
+            return deadLetters.isBlocked(queue);
+        }
+
+        @Override
+        public int blockedDeadLetters() {
+            return deadLetters.blockedCount(queue);
+        }
+
+        @Override
+        public boolean releaseDeadLetterCapacity(long bytes) {
+            return deadLetters.uncharge(queue, queue.account(), bytes) > 0;
+        }
+    }
+
+    private final class QueueJournalAdapter implements QueueJournal {
+
+        private final Queue queue;
+
+        QueueJournalAdapter(Queue queue) {
+            this.queue = queue;
+        }
+
+        @Override
+        public void recordRemoval(long position, int share, Completion completion) {
+            context.journal().removed(queue.id(), position, share, completion);
+        }
+
+        @Override
+        public void releaseRecord(long position, int share, Completion completion) {
+            context.journal().releaseWhenDurable(position, share, completion);
+        }
+
+        @Override
+        public void discard(PagedIndex messages, boolean queueDeleted) {
+            DiscardTask task = new DiscardTask(messages, queueDeleted);
+            task.run();
+        }
+
+        @Override
+        public void recordDelivered() {
+            context.journal().beforeFlush(() -> {
+                long upTo = queue.takeDeliveredUpTo();
+                if (!queue.isRemoved()) {
+                    context.journal().delivered(queue.id(), upTo);
+                }
+            });
+        }
+
+        @Override
+        public void recordFailedDelivery(long position, int count) {
+            context.journal().failed(queue.id(), position, count);
+        }
+
+        @Override
+        public long writeTransient(Message message) {
+            long position = context.journal().pageOut(message, queue.id());
+            return position >= 0 ? position : position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
+        }
+
+        @Override
+        public int lastRecordBytes() {
+            return context.journal().lastShare();
+        }
+
+        @Override
+        public void releaseTransient(long position, int share) {
+            context.journal().releasePaged(position, share);
+        }
+
+        @Override
+        public void requestPageOut() {
+            context.memory.pageOuts().add(queue);
+        }
+
+        @Override
+        public void read(long[] positions, int count, MessageReadCallback batch) {
+            context.journal().read(positions, count, new JournalReadCallback() {
+                private IOException decodeError;
+                private int decoded;
+
+                @Override
+                public void onRecord(long position, int type, ByteBuffer payload) {
+                    if (decodeError != null) {
+                        return;
+                    }
+                    context.counters.pagedIn++;
+                    context.counters.pagedInBytes += payload.remaining();
+                    try {
+                        batch.onMessage(MessageRecord.decode(payload, host.formats()));
+                        decoded++;
+                    } catch (MalformedRecordException e) {
+                        decodeError = e;
+                    }
+                }
+
+                @Override
+                public void onComplete(int records, IOException failure) {
+                    batch.onComplete(decoded, decodeError == null ? failure : decodeError);
+                }
+            });
+        }
+
+        /** Removes many messages from the journal, one batch per iteration. */
+        private final class DiscardTask implements Runnable {
+
+            private static final int BATCH_SIZE = 32 * 1024;
+
+            private final PagedIndex messages;
+            private final boolean queueDeleted;
+            private boolean deferred;
+
+            DiscardTask(PagedIndex messages, boolean queueDeleted) {
+                this.messages = messages;
+                this.queueDeleted = queueDeleted;
+            }
+
+            @Override
+            public void run() {
+                for (int left = BATCH_SIZE; left > 0 && !messages.isEmpty(); left--) {
+                    long position = messages.firstPosition();
+                    if (position < 0) {
+                        Message message = messages.firstMessage();
+                        if (message.charge() != null) {
+                            message.charge().onRemoved(context.loop);
+                        }
+                        release(message);
+                    } else if (messages.firstIsTransient()) {
+                        releaseTransient(position, messages.firstShare());
+                    } else if (queueDeleted) {
+                        releaseRecord(position, messages.firstShare(), null);
+                    } else {
+                        recordRemoval(position, messages.firstShare(), null);
+                    }
+                    messages.removeFirst();
+                }
+                if (!messages.isEmpty()) {
+                    if (!deferred) {
+                        deferred = true;
+                        context.journalBackpressure.onDiscardStarted();
+                    }
+                    context.loop.execute(this);
+                } else if (deferred) {
+                    context.journalBackpressure.onDiscardFinished();
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,57 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TerminalEscaper;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+import tools.jackson.databind.node.ObjectNode;
+
+/** {@code sluicemq limit}: overrides address limits at run time. */
+@Command(
+        name = "limit",
+        mixinStandardHelpOptions = true,
+        sortOptions = false,
+        description = "Override address limits until the next reload or restart.",
+        footer = {
+            "",
+            "Accepts the keys and values of address-settings. Other limits are unchanged.",
+            "",
+            "  sluicemq limit orders max-size-bytes=20MiB address-full-policy=block",
+            "  sluicemq limit 'orders.#' max-size-messages=100000"
+        })
+public final class AddressLimitCommand implements Callable<Integer> {
+
+    @Spec
+    private CommandSpec spec;
+
+    @Parameters(index = "0", paramLabel = "PATTERN", description = "Address name or pattern.")
+    private String match;
+
+    @Parameters(index = "1..*", arity = "1..*", paramLabel = "NAME=VALUE", description = "A limit and its value.")
+    private Map<String, String> limits;
+
+    @Mixin
+    private BrokerConnectionOptions broker;
+
+    @Override
+    public Integer call() {
+        return broker.run(api -> {
+            ObjectNode body = JsonYamlCodec.object();
+            limits.forEach(body::put);
+            api.put(HttpApiClient.path("address-settings", match), body);
+            spec.commandLine().getErr()
+                    .println(TerminalEscaper.escape("limits set for " + match + ": " + limits.entrySet().stream()
+                            .map(each -> each.getKey() + "=" + each.getValue())
+                            .collect(Collectors.joining(" "))));
+            return 0;
+        });
+    }
+}

@@ -1,0 +1,56 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.text.TerminalEscaper;
+import java.util.Map;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code sluicemq close connection}: disconnects a client. */
+@Command(
+        name = "close",
+        mixinStandardHelpOptions = true,
+        description = "Close a connection.",
+        synopsisSubcommandLabel = "COMMAND")
+public final class CloseConnectionCommand implements Runnable {
+
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public void run() {
+        throw new ParameterException(spec.commandLine(), "missing command: connection");
+    }
+
+    @Command(
+            name = "connection",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Close a client connection. The client may reconnect.",
+            footer = {
+                "",
+                "  sluicemq close connection 10.1.2.3:59118 --reason 'please upgrade'"
+            })
+    int connection(
+            @Parameters(paramLabel = "NAME", description = "Connection name, or a unique part of it.") String name,
+            @Option(names = "--reason", paramLabel = "TEXT", description = "Reason sent to the client.") String reason,
+            @Mixin BrokerConnectionOptions broker) {
+        if (reason != null && !reason.matches("[\\x20-\\x7e]{1,200}")) {
+            throw new ParameterException(
+                    spec.subcommands().get("connection"), "--reason: expected 1 to 200 ASCII characters");
+        }
+        return broker.run(api -> {
+            String full = ConnectionLookup.find(api, name).path("name").asString();
+            api.delete(HttpApiClient.path("connections", full), Map.of(),
+                    reason == null ? Map.of() : Map.of("X-Reason", reason));
+            spec.commandLine().getErr().println(TerminalEscaper.escape("connection " + full + " closed"));
+            return 0;
+        });
+    }
+}

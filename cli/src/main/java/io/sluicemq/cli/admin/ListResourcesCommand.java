@@ -1,0 +1,260 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.base.option.SpellingSuggester;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TextTable;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+
+/** {@code sluicemq get}: lists resources. */
+@Command(
+        name = "get",
+        mixinStandardHelpOptions = true,
+        sortOptions = false,
+        description = "List queues, exchanges, bindings, connections and more.",
+        footer = {
+            "",
+            "  sluicemq get queues --sort depth --reverse --limit 10",
+            "  sluicemq get queue orders -o yaml",
+            "  sluicemq get connections --filter 10.1.2. -o wide",
+            "  sluicemq get bindings orders             the bindings of a queue",
+            "  sluicemq get addresses --data data       all virtual hosts, without HTTP",
+            "  sluicemq get events slow_consumer"
+        })
+public final class ListResourcesCommand implements Callable<Integer> {
+
+    private static final List<String> EVENTS = List.of(
+            "connection_opened", "connection_closed", "connection_forced", "slow_consumer", "limit_reached", "shortage",
+            "reloaded", "act");
+    private static final String EXPECTED = "expected one of ";
+
+    private static final Map<String, String> SORT_ALIASES = Map.of(
+            "depth", "messages",
+            "bytes", "message_bytes",
+            "age", "oldest_message_age_ms",
+            "in", "message_stats.publish_details.rate",
+            "out", "message_stats.deliver_get_details.rate",
+            "waiting", "waiting_producers");
+
+    static final class SortKeyCandidates implements Iterable<String> {
+
+        @Override
+        public Iterator<String> iterator() {
+            return Stream.concat(Stream.of("name"), SORT_ALIASES.keySet().stream().sorted()).iterator();
+        }
+    }
+
+    @Spec
+    private CommandSpec spec;
+
+    @Parameters(index = "0", paramLabel = "KIND", converter = ResourceKindConverter.class,
+            completionCandidates = ResourceKindConverter.class,
+            description = "${COMPLETION-CANDIDATES}.")
+    private ResourceKind kind;
+
+    @Parameters(index = "1", arity = "0..1", paramLabel = "NAME",
+            description = "Resource name; a queue name for bindings and consumers; an event kind for events.")
+    private String name;
+
+    @Option(names = "--filter", paramLabel = "TEXT", description = "Show only names that contain this text.")
+    private String filter;
+
+    @Option(names = "--regex", description = "Treat the filter as a regular expression (RE2 syntax).")
+    private boolean regex;
+
+    @Option(names = "--sort", paramLabel = "COLUMN", completionCandidates = SortKeyCandidates.class,
+            description = "Sort by a JSON field, or by depth, bytes, age, in, out or waiting (blocked producers).")
+    private String sort;
+
+    @Option(names = "--reverse", description = "Sort in descending order.")
+    private boolean reverse;
+
+    @Option(names = "--limit", paramLabel = "N", description = "Maximum number of rows (default: all).")
+    private Long limit;
+
+    @Option(names = {"-A", "--all-vhosts"}, description = "Include all virtual hosts.")
+    private boolean allHosts;
+
+    @Mixin
+    private OutputFormatOption output;
+
+    @Mixin
+    private AdminSocketOptions socket;
+
+    @Mixin
+    private BrokerConnectionOptions broker;
+
+    @Override
+    public Integer call() {
+        if (limit != null && limit < 1) {
+            throw new ParameterException(spec.commandLine(), "--limit is " + limit + ": expected at least 1");
+        }
+        if (regex && filter == null) {
+            throw new ParameterException(spec.commandLine(), "--regex requires --filter");
+        }
+        if (reverse && sort == null && kind.isPaged()) {
+            throw new ParameterException(spec.commandLine(), "--reverse requires --sort");
+        }
+        if (!socket.isSelected(broker)) {
+            return broker.run(this::get);
+        }
+        if (kind != ResourceKind.ADDRESSES || name != null) {
+            throw new ParameterException(spec.commandLine(), "--data is supported only for listing addresses");
+        }
+        allHosts = true;
+        return socket.run(() -> print(paged(query -> socket.request("addresses", query)), ""));
+    }
+
+    private int get(HttpApiClient api) {
+        if (name != null) {
+            List<JsonNode> found = named(api);
+            // Structured output is an object if the name identifies one resource, otherwise an array.
+            boolean single =
+                    kind != ResourceKind.BINDINGS && kind != ResourceKind.CONSUMERS && kind != ResourceKind.EVENTS
+                            && kind != ResourceKind.ADDRESSES;
+            output.print(single ? found.getFirst() : array(found), table(found));
+            return 0;
+        }
+        String path = allHosts ? kind.listPath() : kind.listPath(api.virtualHost());
+        return kind.isPaged()
+                ? print(paged(query -> api.get(path, query)), allHosts ? "" : " in virtual host " + api.virtualHost())
+                : print(unpaged(api, maxRows()), "");
+    }
+
+    private long maxRows() {
+        return limit == null ? Long.MAX_VALUE : limit;
+    }
+
+    private int print(HttpApiClient.ListResult found, String scope) {
+        output.print(array(found.items()), table(found.items()));
+        if (found.total() > found.items().size()) {
+            spec.commandLine().getErr().println(
+                    "Showing " + found.items().size() + " of " + found.total() + " " + kind.plural() + ".");
+        } else if (found.items().isEmpty() && !output.isStructured()) {
+            spec.commandLine().getErr()
+                    .println("No " + kind.plural() + (filter == null ? " found" : " match the filter") + scope + ".");
+        }
+        return 0;
+    }
+
+    private HttpApiClient.ListResult paged(Function<Map<String, String>, JsonNode> fetch) {
+        Map<String, String> query = new LinkedHashMap<>();
+        if (filter != null) {
+            query.put("name", filter);
+            query.put("use_regex", Boolean.toString(regex));
+        }
+        if (sort != null) {
+            query.put("sort", SORT_ALIASES.getOrDefault(sort, sort));
+        }
+        if (reverse) {
+            query.put("sort_reverse", "true");
+        }
+        try {
+            return HttpApiClient.paginate(fetch, query, maxRows());
+        } catch (RequestFailedException e) {
+            throw sort != null && e.getMessage().startsWith("sort is '") ? noSuchColumn(e) : e;
+        }
+    }
+
+    /** Adds the sort aliases and a suggestion to the broker's error. */
+    private RequestFailedException noSuchColumn(RequestFailedException failure) {
+        List<String> known =
+                new ArrayList<>(
+                        kind == ResourceKind.QUEUES ? SORT_ALIASES.keySet().stream().sorted().toList() : List.of());
+        String message = failure.getMessage();
+        int list = message.indexOf(EXPECTED);
+        if (list >= 0) {
+            known.addAll(List.of(message.substring(list + EXPECTED.length()).split(", ")));
+        }
+        return new RequestFailedException(failure.status(), message
+                + (kind == ResourceKind.QUEUES
+                        ? "; or " + SORT_ALIASES.keySet().stream().sorted().collect(Collectors.joining(", "))
+                        : "")
+                + SpellingSuggester.suggest(sort, known).map(nearest -> "; did you mean " + nearest + "?").orElse(""));
+    }
+
+    private List<JsonNode> named(HttpApiClient api) {
+        try {
+            return kind.getByName(api, name);
+        } catch (RequestFailedException e) {
+            if (kind != ResourceKind.EVENTS || e.status() != 400) {
+                throw e;
+            }
+            throw new RequestFailedException(e.status(),
+                    e.getMessage() + ": expected one of " + String.join(", ", EVENTS)
+                            + SpellingSuggester.suggest(name, EVENTS).map(nearest -> ", did you mean " + nearest + "?")
+                                    .orElse(""));
+        }
+    }
+
+    /** Filters and sorts locally, for kinds that the API does not paginate. */
+    private HttpApiClient.ListResult unpaged(HttpApiClient api, long max) {
+        if (regex) {
+            throw new ParameterException(spec.commandLine(), "--regex is not supported for " + kind.plural());
+        }
+        Map<String, String> query = kind == ResourceKind.EVENTS ? Map.of("count", "10000") : Map.of();
+        List<JsonNode> found = new ArrayList<>(ResourceKind.list(api.get(kind.listPath(), query)));
+        if (filter != null) {
+            String key = kind == ResourceKind.EVENTS ? "subject" : "name";
+            found.removeIf(each -> !each.path(key).asString("").toLowerCase(Locale.ROOT)
+                    .contains(filter.toLowerCase(Locale.ROOT)));
+        }
+        if (sort != null) {
+            String column = SORT_ALIASES.getOrDefault(sort, sort);
+            if (!found.isEmpty() && found.stream().allMatch(each -> CellFormat.at(each, column).isMissingNode())) {
+                throw new ParameterException(spec.commandLine(), kind.plural() + " have no column '" + sort + "'");
+            }
+            found.sort(Comparator.comparing(each -> CellFormat.at(each, column), ListResourcesCommand::compare));
+        }
+        if (reverse) {
+            found = found.reversed();
+        }
+        int all = found.size();
+        return new HttpApiClient.ListResult(found.subList(0, (int) Math.min(all, max)), all);
+    }
+
+    private static int compare(JsonNode a, JsonNode b) {
+        return a.isNumber() && b.isNumber()
+                ? Double.compare(a.asDouble(), b.asDouble())
+                : CellFormat.text(a).compareTo(CellFormat.text(b));
+    }
+
+    private static ArrayNode array(List<JsonNode> items) {
+        ArrayNode array = JsonYamlCodec.array();
+        items.forEach(array::add);
+        return array;
+    }
+
+    private TextTable table(List<JsonNode> items) {
+        List<ResourceKind.ColumnSpec> columns = new ArrayList<>();
+        if (allHosts && kind.isPaged()) {
+            String host = kind == ResourceKind.CONSUMERS ? "queue.vhost" : "vhost";
+            columns.add(new ResourceKind.ColumnSpec(TextTable.Column.text("VHOST"), false, CellFormat.text(host)));
+        }
+        columns.addAll(kind.columnSpecs(output.isWide()));
+        TextTable table = new TextTable(columns.stream().map(ResourceKind.ColumnSpec::column).toList());
+        items.forEach(each -> table.add(columns.stream().map(column -> column.value().apply(each)).toList()));
+        return table;
+    }
+}

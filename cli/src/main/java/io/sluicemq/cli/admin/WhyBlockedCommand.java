@@ -1,0 +1,60 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.management.http.AddressReport;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+
+/**
+ * {@code sluicemq why}: reports blocked producers, the limits that block them and the consumers involved.
+ *
+ * <p>Exit codes: 0 success, 1 request failed or admin socket unreachable, 2 usage error, 3 HTTP API unreachable.
+ */
+@Command(
+        name = "why",
+        mixinStandardHelpOptions = true,
+        sortOptions = false,
+        description = "Explain which producers are blocked and why.",
+        footer = {
+            "",
+            "Without an argument, lists all blocked producers and full addresses. A memory or disk alarm is shown",
+            "first. Uses the admin socket if --data is given or ./data contains one; otherwise uses HTTP.",
+            "",
+            "  sluicemq why                          all blocked producers",
+            "  sluicemq why orders                   an address: a queue or an exchange",
+            "  sluicemq why 10.1.2.3:59118 -o json   connections whose name contains this",
+            "  sluicemq why --url http://10.1.2.3:15672"
+        })
+public final class WhyBlockedCommand implements Callable<Integer> {
+
+    @Parameters(arity = "0..1", paramLabel = "ADDRESS|CONNECTION",
+            description = "An address, or part of a connection name.")
+    private String subject;
+
+    @Mixin
+    private AdminSocketOptions socket;
+
+    @Mixin
+    private BrokerConnectionOptions broker;
+
+    @Mixin
+    private OutputFormatOption output;
+
+    @Override
+    public Integer call() {
+        Map<String, String> query = subject == null ? Map.of() : Map.of("subject", subject);
+        return socket.isSelected(broker) || (!broker.isSpecified() && socket.socketExists())
+                ? socket.run(() -> print(socket.request("why", query)))
+                : broker.run(api -> print(api.get(HttpApiClient.path("why"), query)));
+    }
+
+    private int print(JsonNode response) {
+        output.print(response, () -> BlockedProducerReport.lines(AddressReport.fromJson(response), subject));
+        return 0;
+    }
+}

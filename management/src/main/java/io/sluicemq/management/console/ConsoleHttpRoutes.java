@@ -1,0 +1,75 @@
+package io.sluicemq.management.console;
+
+import io.sluicemq.management.http.ApiRequest;
+import io.sluicemq.management.http.ApiResponse;
+import io.sluicemq.management.http.HttpRoute;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/**
+ * Serves the web console's static files. They contain no broker data and need no authentication. Each file has its own
+ * route, which rules out path traversal.
+ */
+public final class ConsoleHttpRoutes {
+
+    /** Resource names relative to this package, excluding {@code index.html}. */
+    static final List<String> FILES = List.of(
+            "api.js",
+            "app.js",
+            "chart.js",
+            "console.css",
+            "dom.js",
+            "format.js",
+            "icon.svg",
+            "pages/actions.js",
+            "pages/addresses.js",
+            "pages/connections.js",
+            "pages/events.js",
+            "pages/exchanges.js",
+            "pages/flow.js",
+            "pages/overview.js",
+            "pages/queue.js",
+            "pages/queues.js",
+            "pages/settings.js",
+            "pages/why.js",
+            "components.js",
+            "poll.js");
+
+    static final String INDEX = "index.html";
+
+    /** Allows only same-origin resources; forbids inline scripts, inline styles and string-to-markup conversion. */
+    private static final String CONTENT_SECURITY_POLICY =
+            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self';"
+                    + " connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
+                    + " require-trusted-types-for 'script'; trusted-types 'none'";
+
+    private ConsoleHttpRoutes() {}
+
+    /** Returns routes for the page at {@code /} and its assets under {@code /console}. */
+    public static List<HttpRoute> routes() {
+        HttpRoute page = HttpRoute.open("/", "The web console", serve(INDEX));
+        return Stream.concat(Stream.of(page), FILES.stream()
+                .map(name -> HttpRoute.open(
+                        "/console/" + name, "A file of the web console", serve(name))))
+                .toList();
+    }
+
+    private static HttpRoute.Handler serve(String name) {
+        StaticFile file = StaticFile.read(name);
+        return call -> respond(file, call);
+    }
+
+    /** Browsers revalidate on every load, which is cheap and never shows a stale file. */
+    private static ApiResponse respond(StaticFile file, ApiRequest call) {
+        Map<String, String> headers = Map.of(
+                "ETag", file.etag(),
+                "Cache-Control", "no-cache",
+                "Content-Security-Policy", CONTENT_SECURITY_POLICY,
+                "Cross-Origin-Opener-Policy", "same-origin",
+                "Cross-Origin-Resource-Policy", "same-origin");
+        return file.matches(call.header("If-None-Match"))
+                ? new ApiResponse(304, null, new byte[0], headers)
+                : new ApiResponse(200, file.contentType(), file.bytes(), headers);
+    }
+}

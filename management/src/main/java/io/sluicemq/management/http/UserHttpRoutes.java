@@ -1,0 +1,213 @@
+package io.sluicemq.management.http;
+
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.PermissionPatterns;
+import io.sluicemq.api.users.UserChange;
+import io.sluicemq.api.users.UserChangeException;
+import io.sluicemq.api.users.UserDirectory;
+import io.sluicemq.api.users.UserView;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** HTTP routes for users and permissions. Only users stored in the users file can be modified. */
+final class UserHttpRoutes {
+
+    private static final String USER = "/api/users/{name}";
+    private static final String PERMISSION = "/api/permissions/{vhost}/{name}";
+    private static final String REGEX = "regex:";
+    private static final PermissionPatterns ALL =
+            new PermissionPatterns(List.of("#"), List.of("#"), List.of("#"));
+
+    private final BrokerAdmin broker;
+    private final UserDirectory users;
+    private final Runnable changed;
+
+    /** @param changed called after each modification */
+    UserHttpRoutes(BrokerAdmin broker, UserDirectory users, Runnable changed) {
+        this.broker = broker;
+        this.users = users;
+        this.changed = changed;
+    }
+
+    List<HttpRoute> routes() {
+        return List.of(
+                HttpRoute.get("/api/users", AdminRole.ADMINISTRATOR, "All users", this::all),
+                HttpRoute.get(USER, AdminRole.ADMINISTRATOR, "A user", this::one),
+                HttpRoute.put(USER, AdminRole.ADMINISTRATOR, "Creates or updates a user",
+                        "`password`, `tags` (monitor, operator or administrator; empty for none), `loopback_only`",
+                        this::put),
+                HttpRoute.delete(USER, AdminRole.ADMINISTRATOR, "Removes a user", this::delete),
+                HttpRoute.get(USER + "/permissions", AdminRole.ADMINISTRATOR, "The permissions of a user",
+                        this::ofUser),
+                HttpRoute.get("/api/permissions", AdminRole.ADMINISTRATOR, "All permissions", this::permissions),
+                HttpRoute.get(PERMISSION, AdminRole.ADMINISTRATOR, "A user's permissions in a vhost", this::permission),
+                HttpRoute.put(PERMISSION, AdminRole.ADMINISTRATOR, "Sets a user's permissions in a vhost",
+                        "`configure`, `write`, `read`: regular expressions that match resource names", this::grant),
+                HttpRoute.delete(PERMISSION, AdminRole.ADMINISTRATOR, "Revokes all permissions in a vhost",
+                        this::revoke));
+    }
+
+    private static String by(ApiRequest call) {
+        return call.login().user().name() + " (" + call.actor().peer() + ")";
+    }
+
+    private UserView find(ApiRequest call) {
+        return users.find(call.path("name"))
+                .orElseThrow(() -> ApiException.notFound("no user '" + call.path("name") + "'"));
+    }
+
+    private ApiResponse change(Runnable change, int status) {
+        try {
+            change.run();
+        } catch (UserChangeException e) {
+            throw switch (e.reason()) {
+                case NOT_FOUND -> ApiException.notFound(e.getMessage());
+                case INVALID -> ApiException.badRequest(e.getMessage());
+                case EXISTS, NOT_CHANGEABLE -> new ApiException(409, "conflict", e.getMessage());
+            };
+        }
+        changed.run();
+        return ApiResponse.of(status);
+    }
+
+    // ---- users
+
+    private ApiResponse all(ApiRequest call) {
+        ArrayNode all = ApiJson.array();
+        users.list().forEach(user -> all.add(json(user)));
+        return ApiResponse.of(all);
+    }
+
+    private ApiResponse one(ApiRequest call) {
+        return ApiResponse.of(json(find(call)));
+    }
+
+    private static ObjectNode json(UserView user) {
+        ObjectNode json = ApiJson.object().put("name", user.name());
+        ArrayNode tags = json.putArray("tags");
+        user.role().ifPresent(role -> tags.add(CommonJsonFields.lowerCase(role)));
+        return json.put("loopback_only", user.loopbackOnly())
+                .put("has_password", user.hasPassword())
+                .put("changeable", user.changeable());
+    }
+
+    private ApiResponse put(ApiRequest call) {
+        boolean exists = users.find(call.path("name")).isPresent();
+        String password = call.text("password", null);
+        JsonNode loopback = call.json().path("loopback_only");
+        UserChange change = new UserChange(
+                password == null ? null : Optional.of(password), role(call.json().path("tags")),
+                loopback.isMissingNode() ? null : (Boolean) call.flag("loopback_only", false));
+        return change(() -> users.put(call.path("name"), change, by(call)), exists ? 204 : 201);
+    }
+
+    /** Returns the highest role among the tags, accepting RabbitMQ's names; null if the field is absent. */
+    private static Optional<AdminRole> role(JsonNode tags) {
+        if (tags.isMissingNode()) {
+            return null;
+        }
+        List<String> names = new ArrayList<>();
+        if (tags.isArray()) {
+            tags.forEach(each -> names.add(each.asString("")));
+        } else {
+            names.addAll(List.of(tags.asString("").split(",")));
+        }
+        AdminRole highest = null;
+        for (String name : names) {
+            AdminRole role = switch (name.strip().toLowerCase(Locale.ROOT)) {
+                case "administrator" -> AdminRole.ADMINISTRATOR;
+                case "operator", "management", "policymaker" -> AdminRole.OPERATOR;
+                case "monitor", "monitoring" -> AdminRole.MONITOR;
+                case "" -> null;
+                default -> throw ApiException.badRequest(
+                        "unknown user tag '" + name.strip() + "': expected monitor, operator or administrator");
+            };
+            if (role != null && (highest == null || role.includes(highest))) {
+                highest = role;
+            }
+        }
+        return Optional.ofNullable(highest);
+    }
+
+    private ApiResponse delete(ApiRequest call) {
+        find(call);
+        return change(() -> users.remove(call.path("name"), by(call)), 204);
+    }
+
+    // ---- permissions
+
+    private List<ObjectNode> permissionsOf(UserView user) {
+        List<ObjectNode> all = new ArrayList<>();
+        for (String host : broker.virtualHosts()) {
+            PermissionPatterns patterns = user.permissions().isEmpty() ? ALL : user.permissions().get().get(host);
+            if (patterns != null) {
+                all.add(json(user.name(), host, patterns));
+            }
+        }
+        return all;
+    }
+
+    private ObjectNode json(String user, String host, PermissionPatterns patterns) {
+        return ApiJson.object()
+                .put("user", user)
+                .put("vhost", host)
+                .put("configure", regex(patterns.configure()))
+                .put("write", regex(patterns.write()))
+                .put("read", regex(patterns.read()));
+    }
+
+    private String regex(List<String> patterns) {
+        return patterns.equals(List.of("#")) ? ".*" : users.regex(patterns);
+    }
+
+    private ApiResponse ofUser(ApiRequest call) {
+        return ApiResponse.of(ApiJson.array().addAll(permissionsOf(find(call))));
+    }
+
+    private ApiResponse permissions(ApiRequest call) {
+        ArrayNode all = ApiJson.array();
+        users.list().forEach(user -> all.addAll(permissionsOf(user)));
+        return ApiResponse.of(all);
+    }
+
+    private ApiResponse permission(ApiRequest call) {
+        return ApiResponse.of(permissionsOf(find(call)).stream()
+                .filter(each -> each.path("vhost").asString().equals(call.path("vhost")))
+                .findFirst()
+                .orElseThrow(() -> ApiException.notFound(
+                        "user '" + call.path("name") + "' has no permissions in vhost '" + call.path("vhost") + "'")));
+    }
+
+    private ApiResponse grant(ApiRequest call) {
+        String host = call.path("vhost");
+        if (!broker.virtualHosts().contains(host)) {
+            throw ApiException.notFound("no vhost '" + host + "'");
+        }
+        UserView user = find(call);
+        boolean exists = user.permissions().map(Map::keySet).map(hosts -> hosts.contains(host)).orElse(true);
+        PermissionPatterns patterns = new PermissionPatterns(
+                patterns(call.text("configure")), patterns(call.text("write")), patterns(call.text("read")));
+        return change(() -> users.grant(user.name(), host, patterns, by(call)), exists ? 204 : 201);
+    }
+
+    /** Converts a RabbitMQ permission expression to patterns; an empty list matches nothing. */
+    private static List<String> patterns(String regex) {
+        return switch (regex) {
+            case "", "^$" -> List.of();
+            case ".*" -> List.of("#");
+            default -> List.of(REGEX + regex);
+        };
+    }
+
+    private ApiResponse revoke(ApiRequest call) {
+        find(call);
+        return change(() -> users.revoke(call.path("name"), call.path("vhost"), by(call)), 204);
+    }
+}

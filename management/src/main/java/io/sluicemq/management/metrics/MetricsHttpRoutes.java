@@ -1,0 +1,47 @@
+package io.sluicemq.management.metrics;
+
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.management.http.ApiException;
+import io.sluicemq.management.http.ApiRequest;
+import io.sluicemq.management.http.ApiResponse;
+import io.sluicemq.management.http.HttpRoute;
+import java.util.List;
+
+/** The {@code /metrics} endpoint. The handler is thread-safe and may block. */
+public final class MetricsHttpRoutes implements AutoCloseable {
+
+    private final BrokerAdmin broker;
+    private final MetricsOptions options;
+    private final MetricsScrapeCache cache;
+    private final JvmMetrics jvm = new JvmMetrics();
+
+    public MetricsHttpRoutes(BrokerAdmin broker, ServerAdmin server, MetricsOptions options) {
+        this.broker = broker;
+        this.options = options;
+        this.cache = new MetricsScrapeCache(broker, server, options);
+    }
+
+    public List<HttpRoute> routes() {
+        String summary = "Metrics in the Prometheus or OpenMetrics text format, depending on the Accept header";
+        return List.of(options.open()
+                ? HttpRoute.open("/metrics", summary, this::metrics)
+                : HttpRoute.get("/metrics", AdminRole.MONITOR, summary, this::metrics));
+    }
+
+    private ApiResponse metrics(ApiRequest call) {
+        if (!options.open() && !broker.virtualHosts().stream().allMatch(call.login().user()::canAccess)) {
+            throw ApiException.forbidden("metrics require access to all virtual hosts, which user '"
+                    + call.login().user().name() + "' does not have");
+        }
+        PrometheusWriter format = PrometheusWriter.forAcceptHeader(call.header("accept"));
+        MetricsScrapeData data = call.await(cache.get());
+        return ApiResponse.of(format.contentType(), format.write(data, jvm.scrape()));
+    }
+
+    @Override
+    public void close() {
+        jvm.close();
+    }
+}

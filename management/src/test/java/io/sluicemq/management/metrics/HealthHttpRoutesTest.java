@@ -1,0 +1,127 @@
+package io.sluicemq.management.metrics;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.NotReadyReason;
+import io.sluicemq.api.admin.ResourceAlarmView;
+import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.users.UserDirectory;
+import io.sluicemq.management.http.ApiResponse;
+import io.sluicemq.management.http.HttpApi;
+import java.lang.reflect.Proxy;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+import org.junit.jupiter.api.Test;
+
+/** The unauthenticated health probes in each broker state. */
+class HealthHttpRoutesTest {
+
+    private CompletableFuture<Void> ping = CompletableFuture.completedFuture(null);
+    private Optional<ResourceAlarmView> alarm = Optional.empty();
+    private List<NotReadyReason> reasons = List.of();
+
+    private ApiResponse get(String path) {
+        BrokerAdmin broker = of(BrokerAdmin.class, Map.of());
+        BrokerAdmin asked = (BrokerAdmin) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {BrokerAdmin.class}, (proxy, method, arguments) -> {
+                    switch (method.getName()) {
+                        case "pingLoops" -> {
+                            if (ping == null) {
+                                throw new RejectedExecutionException("the loops have ended");
+                            }
+                            return ping;
+                        }
+                        case "resourceAlarm" -> {
+                            return CompletableFuture.completedFuture(alarm);
+                        }
+                        default -> {
+                            return method.invoke(broker, arguments);
+                        }
+                    }
+                });
+        ServerAdmin server = of(ServerAdmin.class, Map.of(
+                "notReadyReasons", reasons, "nodeName", "n", "version", "v", "users",
+                of(UserDirectory.class, Map.of())));
+        HttpApi api = new HttpApi(
+                asked, server, new HealthHttpRoutes(asked, server, Duration.ofMillis(50)).routes(), Duration.ofSeconds(1));
+        return api.respond(new HttpApi.Request(
+                "GET", path, Map.of(), Map.of(), HttpApi.Body.NONE, new Peer("192.0.2.1:1", false)));
+    }
+
+    private static <T> T of(Class<T> type, Map<String, Object> results) {
+        return type.cast(Proxy.newProxyInstance(
+                type.getClassLoader(), new Class<?>[] {type}, (proxy, method, arguments) -> {
+                    Object response = results.get(method.getName());
+                    if (response == null) {
+                        throw new AssertionError("not to be asked: " + method);
+                    }
+                    return response;
+                }));
+    }
+
+    private static String text(ApiResponse response) {
+        return new String(response.body(), StandardCharsets.UTF_8);
+    }
+
+    @Test
+    void shouldBeLiveAndReadyWhenHealthy() {
+        assertThat(get("/health/live").status()).isEqualTo(200);
+        assertThat(text(get("/health/live"))).isEqualTo("{\"status\":\"live\"}");
+        assertThat(get("/health/ready").status()).isEqualTo(200);
+        assertThat(text(get("/health/ready"))).isEqualTo("{\"status\":\"ready\"}");
+    }
+
+    @Test
+    void shouldFailBothProbesWhenLoopIsStuck() {
+        ping = new CompletableFuture<>();
+
+        assertThat(get("/health/live").status()).isEqualTo(503);
+        assertThat(text(get("/health/live"))).contains("\"status\":\"stuck\"", "\"reason\":\"loops-stuck\"");
+        assertThat(get("/health/ready").status()).isEqualTo(503);
+        assertThat(text(get("/health/ready"))).contains("\"reason\":\"loops-stuck\"");
+    }
+
+    @Test
+    void shouldFailBothProbesWhenLoopsHaveStopped() {
+        ping = null;
+
+        assertThat(get("/health/live").status()).isEqualTo(503);
+        assertThat(get("/health/ready").status()).isEqualTo(503);
+    }
+
+    @Test
+    void shouldReportMemoryAlarmAsNotReadyWithoutDetails() {
+        alarm = Optional.of(new ResourceAlarmView("messages take more than the budget of 64 MiB of ann's queue", 10));
+
+        assertThat(get("/health/live").status()).isEqualTo(200);
+        ApiResponse ready = get("/health/ready");
+        assertThat(ready.status()).isEqualTo(503);
+        assertThat(text(ready)).isEqualTo("{\"status\":\"not ready\",\"reasons\":[{\"reason\":\"memory-shortage\","
+                + "\"text\":\"the message memory limit is reached\"}]}");
+    }
+
+    @Test
+    void shouldReportFullJournalInsteadOfMemoryAlarm() {
+        alarm = Optional.of(new ResourceAlarmView("no room on the disk of /var/lib/secret", 10));
+        reasons = List.of(NotReadyReason.LOG_FULL);
+
+        assertThat(text(get("/health/ready"))).contains("log-full").doesNotContain("memory", "secret");
+    }
+
+    @Test
+    void shouldReportJournalFailureAndShutdown() {
+        reasons = List.of(NotReadyReason.LOG_FAILED);
+        assertThat(text(get("/health/ready"))).contains("log-failed");
+
+        reasons = List.of(NotReadyReason.STOPPING);
+        ping = new CompletableFuture<>(); // the probe must not wait for stopping loops
+        assertThat(text(get("/health/ready"))).contains("\"reason\":\"stopping\"").doesNotContain("loops-stuck");
+    }
+}

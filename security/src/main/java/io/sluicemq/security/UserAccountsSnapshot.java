@@ -1,0 +1,150 @@
+package io.sluicemq.security;
+
+import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.users.AdminRole;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/** An immutable snapshot of all user accounts. */
+public final class UserAccountsSnapshot {
+
+    private final Map<String, User> byName;
+    /** Keyed by the name after SASLprep, for SCRAM. */
+    private final Map<String, User> byPreparedName;
+
+    /** Checked for unknown users, so that timing does not reveal whether a user exists. */
+    private final ConfiguredPassword decoyPassword = ConfiguredPassword.random();
+
+    private final DecoyScramKeyGenerator decoys;
+
+    private UserAccountsSnapshot(Map<String, User> byName, Map<String, User> byPreparedName, DecoyScramKeyGenerator decoys) {
+        this.byName = Map.copyOf(byName);
+        this.byPreparedName = Map.copyOf(byPreparedName);
+        this.decoys = decoys;
+    }
+
+    /** Throws {@link IllegalArgumentException} if two names are equal, before or after SASLprep (RFC 4013). */
+    public static UserAccountsSnapshot of(Collection<User> users) {
+        return of(users, null);
+    }
+
+    /** Like {@link #of(Collection)}, with the users file's secret for decoy keys, or null if there is no file. */
+    public static UserAccountsSnapshot of(Collection<User> users, byte[] decoySecret) {
+        Map<String, User> byName = new HashMap<>();
+        Map<String, User> byPreparedName = new HashMap<>();
+        for (User user : users) {
+            if (byName.put(user.name(), user) != null) {
+                throw new IllegalArgumentException("duplicate user name '" + user.name() + "'");
+            }
+            if (user.preparedName() != null) {
+                User other = byPreparedName.put(user.preparedName(), user);
+                if (other != null) {
+                    throw new IllegalArgumentException("users '" + other.name() + "' and '" + user.name()
+                            + "' have the same name after SASLprep (RFC 4013)");
+                }
+            }
+        }
+        boolean slow = users.stream().anyMatch(user -> user.storedPassword() != null);
+        return new UserAccountsSnapshot(byName, byPreparedName,
+                slow ? new DecoyScramKeyGenerator(decoySecret, true) : ConfiguredPassword.decoys());
+    }
+
+    public static byte[] newDecoySecret() {
+        return DecoyScramKeyGenerator.newSecret();
+    }
+
+    /** Returns the default: user {@code guest} with password {@code guest}, restricted to loopback. */
+    public static UserAccountsSnapshot guestOnly() {
+        return of(List.of(new User("guest", "guest", Optional.of(AdminRole.ADMINISTRATOR), true, UserAccess.ALL)));
+    }
+
+    /** Returns a copy whose users keep their open sessions, and unchanged passwords their caches, across a reload. */
+    public UserAccountsSnapshot inheritingFrom(UserAccountsSnapshot previous) {
+        Map<String, User> all = new HashMap<>();
+        Map<String, User> prepared = new HashMap<>();
+        byName.forEach((name, user) -> {
+            User old = previous.find(name);
+            User updated = old == null ? user : user.inheritingFrom(old);
+            all.put(name, updated);
+            if (user.preparedName() != null) {
+                prepared.put(user.preparedName(), updated);
+            }
+        });
+        return new UserAccountsSnapshot(all, prepared, decoys);
+    }
+
+    /** Applies this snapshot to open sessions, and revokes access for users that exist only in {@code previous}. */
+    public void apply(UserAccountsSnapshot previous) {
+        byName.values().forEach(User::apply);
+        previous.byName.values().stream().filter(user -> !byName.containsKey(user.name())).forEach(User::revokeAccess);
+    }
+
+    /** Returns the user, or null. */
+    public User find(String name) {
+        return byName.get(name);
+    }
+
+    /** Returns the user with this name after SASLprep, or null. */
+    User findPrepared(String preparedName) {
+        return byPreparedName.get(preparedName);
+    }
+
+    DecoyScramKeyGenerator decoys() {
+        return decoys;
+    }
+
+    public int size() {
+        return byName.size();
+    }
+
+    /** Verifies credentials. A failure throws {@link AuthenticationException}, either now or from the deferred verification. */
+    AuthenticationResult authenticate(Credentials credentials, Peer peer) {
+        User user = find(credentials.name());
+        if (user != null && user.storedPassword() != null) {
+            return authenticate(user, user.storedPassword(), credentials, peer);
+        }
+        ConfiguredPassword expected = user == null || user.password() == null ? decoyPassword : user.password();
+        if (expected.matches(credentials.response(), credentials.passwordOffset(), credentials.passwordLength())
+                && user != null) {
+            return AuthenticationResult.success(user.admit(peer));
+        }
+        AuthenticationException failure = user == null
+                ? new AuthenticationException(credentials.name(), "unknown user")
+                : user.password() == null
+                        ? new AuthenticationException(credentials.name(), "the user has no password")
+                        : wrongPassword(user);
+        if (!decoys.isSlow()) {
+            throw failure;
+        }
+        return new AuthenticationResult.Deferred(credentials.name(), () -> {
+            HashedPassword.verifyDecoy(decoys, credentials.name());
+            throw failure;
+        });
+    }
+
+    private static AuthenticationResult authenticate(User user, HashedPassword expected, Credentials credentials,
+            Peer peer) {
+        byte[] password = Arrays.copyOfRange(
+                credentials.response(), credentials.passwordOffset(),
+                credentials.passwordOffset() + credentials.passwordLength());
+        if (expected.matchesCached(password)) {
+            return AuthenticationResult.success(user.admit(peer));
+        }
+        return new AuthenticationResult.Deferred(user.name(), () -> {
+            if (!expected.matches(password, SaslPrep.prepareUtf8(password))) {
+                throw wrongPassword(user);
+            }
+            return new SaslStep.Success(user.admit(peer), null);
+        });
+    }
+
+    private static AuthenticationException wrongPassword(User user) {
+        return new AuthenticationException(user.name(), "wrong password");
+    }
+}

@@ -1,0 +1,154 @@
+package io.sluicemq.server;
+
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigSection;
+import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.security.UserAccountsSnapshot;
+import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.config.HttpConfigKeys;
+import io.sluicemq.server.config.ListenerConfig;
+import io.sluicemq.server.config.ListenerConfigKeys;
+import io.sluicemq.server.config.RequiredOptionValidator;
+import io.sluicemq.server.config.ServerConfig;
+import io.sluicemq.server.config.ServerConfigKeys;
+import io.sluicemq.server.config.TlsConfig;
+import io.sluicemq.server.config.UserConfigKeys;
+import io.sluicemq.server.config.YamlConfigReader;
+import io.sluicemq.server.users.UserRegistry;
+import io.sluicemq.server.users.UsersFile;
+import io.sluicemq.server.users.UsersFileContents;
+import io.sluicemq.transport.TlsFileException;
+import io.sluicemq.transport.TlsServerContext;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * A reloadable configuration: a file plus overrides from a builder or the command line. Immutable.
+ *
+ * @param file the YAML file, or null
+ * @param location the source that errors report for the overrides
+ */
+record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride> overrides) {
+
+    ReloadableConfig {
+        overrides = List.copyOf(overrides);
+    }
+
+    /** The HTTP server's key in maps by listener name. No listener can have an empty name. */
+    static final String HTTP = "";
+
+    @FunctionalInterface
+    interface ConfigOverride {
+        void apply(ConfigValues settings, List<ConfigProblem> problems);
+    }
+
+    /**
+     * A loaded configuration, both as written and as validated.
+     *
+     * @param tls TLS material by listener name or {@link #HTTP}; no entry for plain TCP
+     * @param stored the contents of the users file, or null
+     * @param users the configured and stored users combined
+     */
+    record LoadedConfig(
+            ReloadableConfig source, ConfigValues settings, ServerConfig config, Map<String, TlsServerContext> tls,
+            UsersFileContents stored,
+            UserAccountsSnapshot users) {
+
+        /** Null for plain HTTP. */
+        TlsServerContext httpTls() {
+            return tls.get(HTTP);
+        }
+    }
+
+    /** Reads the configuration file and the files it refers to. */
+    LoadedConfig read() throws ConfigException {
+        List<ConfigProblem> problems = new ArrayList<>();
+        ConfigValues settings = file == null
+                ? new ConfigValues(ServerConfigKeys.ROOT, location)
+                : YamlConfigReader.read(file, ServerConfigKeys.ROOT, problems);
+        for (ConfigOverride override : overrides) {
+            override.apply(settings, problems);
+        }
+        if (problems.isEmpty()) {
+            // The YAML reader has checked the file, but an override may have added an incomplete section.
+            RequiredOptionValidator.check(settings, problems);
+        }
+        ServerConfig config = ServerConfig.of(settings, problems);
+        UsersFileContents stored = stored(config);
+        return new LoadedConfig(this, settings, config, tls(settings, config), stored, users(settings, config, stored));
+    }
+
+    /** Returns null if the users file is optional and absent. */
+    private static UsersFileContents stored(ServerConfig config) throws ConfigException {
+        UsersFile file = config.usersFile() == null ? null : new UsersFile(config.usersFile());
+        return file != null && (config.usersFileRequired() || file.exists()) ? file.read() : null;
+    }
+
+    private static UserAccountsSnapshot users(ConfigValues settings, ServerConfig config, UsersFileContents stored)
+            throws ConfigException {
+        try {
+            return UserRegistry.assemble(config.users(), stored);
+        } catch (IllegalArgumentException e) {
+            throw new ConfigException(List.of(ConfigProblem.of(
+                    settings.location(UserConfigKeys.USERS), UserConfigKeys.USERS.key(), e.getMessage())));
+        }
+    }
+
+    private static Map<String, TlsServerContext> tls(ConfigValues settings, ServerConfig config)
+            throws ConfigException {
+        Map<String, TlsServerContext> read = new HashMap<>();
+        List<ConfigProblem> problems = new ArrayList<>();
+        for (ListenerConfig listener : config.listeners()) {
+            String key = ListenerConfigKeys.LISTENERS.key() + "." + listener.name() + "."
+                    + ListenerConfigKeys.LISTENER_TLS.key();
+            read(listener.name(), listener.tls(), settings.sections(ListenerConfigKeys.LISTENERS).get(listener.name()),
+                    ListenerConfigKeys.LISTENER_TLS, key, read, problems);
+        }
+        read(HTTP, config.http().tls(), settings.section(HttpConfigKeys.HTTP), HttpConfigKeys.HTTP_TLS,
+                HttpConfigKeys.HTTP.key() + "." + HttpConfigKeys.HTTP_TLS.key(), read, problems);
+        if (!problems.isEmpty()) {
+            throw new ConfigException(problems);
+        }
+        return Map.copyOf(read);
+    }
+
+    /** @param tls null for plain TCP */
+    private static void read(
+            String name, TlsConfig tls, ConfigValues parent, ConfigSection inner, String key,
+            Map<String, TlsServerContext> read,
+            List<ConfigProblem> problems) {
+        if (tls == null) {
+            return;
+        }
+        try {
+            read.put(name, TlsServerContext.read(tls.certificate(), tls.key(), tls.clientCa(), tls.clientAuth(),
+                    tls.minVersion()));
+        } catch (TlsFileException e) {
+            problems.add(problem(parent.section(inner), key, e));
+        }
+    }
+
+    private static ConfigProblem problem(ConfigValues section, String key, TlsFileException error) {
+        Option<Path> option = switch (error.part()) {
+            case CERTIFICATE -> ListenerConfigKeys.TLS_CERTIFICATE;
+            case KEY -> ListenerConfigKeys.TLS_KEY;
+            case CLIENT_CA -> ListenerConfigKeys.TLS_CLIENT_CA;
+        };
+        String expected = switch (error.part()) {
+            case CERTIFICATE -> "a file with the listener's certificate";
+            case KEY -> "a file with the certificate's private key";
+            case CLIENT_CA -> "a file with CA certificates";
+        };
+        return ConfigProblem.invalidValue(
+                section.location(option),
+                key + "." + option.key(),
+                option,
+                option.type().format(section.get(option)),
+                expected + " (" + error.getMessage() + ")");
+    }
+}

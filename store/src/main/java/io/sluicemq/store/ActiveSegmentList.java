@@ -1,0 +1,52 @@
+package io.sluicemq.store;
+
+import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
+
+/** The segments in use, sorted by position. Copy-on-write, so lookups from any thread are lock-free. */
+final class ActiveSegmentList {
+
+    private final AtomicReference<JournalSegment[]> sorted;
+
+    ActiveSegmentList(List<JournalSegment> initial) {
+        sorted = new AtomicReference<>(initial.toArray(JournalSegment[]::new));
+    }
+
+    /** Returns the segment containing the position, or null. */
+    JournalSegment find(long position) {
+        JournalSegment[] all = sorted.get();
+        int low = 0;
+        int high = all.length - 1;
+        while (low <= high) {
+            int middle = (low + high) >>> 1;
+            JournalSegment segment = all[middle];
+            if (position < segment.start) {
+                high = middle - 1;
+            } else if (position >= segment.end) {
+                low = middle + 1;
+            } else {
+                return segment;
+            }
+        }
+        return null;
+    }
+
+    /** The segment must follow all existing ones. */
+    void add(JournalSegment segment) {
+        sorted.updateAndGet(all -> {
+            JournalSegment[] more = java.util.Arrays.copyOf(all, all.length + 1);
+            more[all.length] = segment;
+            return more;
+        });
+    }
+
+    void remove(JournalSegment segment) {
+        sorted.updateAndGet(
+                all -> java.util.Arrays.stream(all).filter(each -> each != segment).toArray(JournalSegment[]::new));
+    }
+
+    /** Returns a sorted snapshot, which must not be modified. */
+    JournalSegment[] all() {
+        return sorted.get();
+    }
+}

@@ -1,0 +1,51 @@
+package io.sluicemq.store;
+
+import java.nio.ByteBuffer;
+
+/**
+ * A batch of records from a segment being compacted. Event loops may call {@link #keep} concurrently for different
+ * records; one of them then calls {@link #complete}.
+ */
+public final class CompactionRecordBatch {
+
+    /** A record at its current position. The payload is little-endian and valid until the batch completes. */
+    public record Candidate(long position, int type, ByteBuffer payload) {}
+
+    private final Candidate[] records;
+    private final boolean[] kept;
+    private final Runnable wake;
+    private volatile boolean completed;
+
+    CompactionRecordBatch(java.util.List<Candidate> records, Runnable wake) {
+        this.records = records.toArray(Candidate[]::new);
+        this.kept = new boolean[this.records.length];
+        this.wake = wake;
+    }
+
+    public int size() {
+        return records.length;
+    }
+
+    public Candidate get(int index) {
+        return records[index];
+    }
+
+    /** Marks a record as live. */
+    public void keep(int index) {
+        kept[index] = true;
+    }
+
+    /** Completes the batch. All {@link #keep} calls must happen before this call. */
+    public void complete() {
+        completed = true;
+        wake.run();
+    }
+
+    boolean isComplete() {
+        return completed;
+    }
+
+    boolean isKept(int index) {
+        return kept[index];
+    }
+}
