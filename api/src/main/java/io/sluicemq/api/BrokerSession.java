@@ -24,7 +24,8 @@ public interface BrokerSession extends TopologyOperations, ProducerOperations, C
      *
      * @return the error if the channel is not allowed, otherwise null
      */
-    @Nullable BrokerError openChannel();
+    @Nullable
+    BrokerError openChannel();
 
     /** Adjusts this client's count of open channels (AMQP 1.0 sessions). */
     void onChannelsChanged(int delta);

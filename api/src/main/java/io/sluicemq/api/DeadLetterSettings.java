@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
  * @param deadLetterAddress the queue for messages that are rejected or exceed the limit; null to drop them
  * @param expiryAddress the queue for expired messages; null to use the dead-letter address
  */
-public record DeadLetterSettings(int maxDeliveryAttempts, @Nullable String deadLetterAddress, @Nullable String expiryAddress) {
+public record DeadLetterSettings(int maxDeliveryAttempts, @Nullable String deadLetterAddress,
+        @Nullable String expiryAddress) {
 
     public static final int UNLIMITED = 0;
 

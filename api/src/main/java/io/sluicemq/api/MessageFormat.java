@@ -17,7 +17,8 @@ public interface MessageFormat {
     List<DeadLetterEvent> senderSuppliedDeaths(Message message);
 
     /** The message's time-to-live in milliseconds as the sender wrote it, for the dead-letter history; null if none. */
-    @Nullable String originalExpiration(Message message);
+    @Nullable
+    String originalExpiration(Message message);
 
     /**
      * Resolves a selector identifier: an application header or a {@code JMS…} field (Jakarta Messaging §3.8.1.1).

@@ -46,7 +46,8 @@ public interface ProducerOperations {
      * @param routingKey null for any
      * @return the error if access is denied, otherwise null
      */
-    @Nullable BrokerError checkPublishAccess(String exchange, @Nullable String routingKey);
+    @Nullable
+    BrokerError checkPublishAccess(String exchange, @Nullable String routingKey);
 
     /** Returns 0 if the exchange accepts publishes, otherwise {@link #NO_EXCHANGE} or {@link #INTERNAL_EXCHANGE}. */
     int checkExchange(String exchange);

@@ -28,7 +28,8 @@ public interface TopologyOperations {
     void unbind(BindingSpec binding, Callback<@Nullable Void> callback);
 
     /** Checks whether a queue is bound to an exchange. A null queue or routing key matches any. */
-    void isBound(String exchange, @Nullable String queue, @Nullable String routingKey, Callback<BindingStatus> callback);
+    void isBound(String exchange, @Nullable String queue, @Nullable String routingKey,
+            Callback<BindingStatus> callback);
 
     /** Declares a queue, or checks that the existing one is equivalent. An empty name requests a generated one. */
     void declareQueue(QueueSpec spec, Callback<QueueStatus> callback);
@@ -71,7 +72,8 @@ public interface TopologyOperations {
 
     /** A queue declaration. An exclusive queue is private to its connection and is deleted when that closes. */
     record QueueSpec(
-            String name, boolean durable, boolean exclusive, boolean autoDelete, Map<String, @Nullable Object> arguments) {
+            String name, boolean durable, boolean exclusive, boolean autoDelete,
+            Map<String, @Nullable Object> arguments) {
 
         /**
          * Boolean argument that marks an auto-created queue. Redeclaring such a queue compares only the arguments that
@@ -92,7 +94,8 @@ public interface TopologyOperations {
 
     /** A binding from the exchange {@code source} to a queue or, if {@code toExchange}, to an exchange. */
     record BindingSpec(
-            String source, String destination, boolean toExchange, String routingKey, Map<String, @Nullable Object> arguments) {}
+            String source, String destination, boolean toExchange, String routingKey,
+            Map<String, @Nullable Object> arguments) {}
 
     /** The result of {@link TopologyOperations#isBound}. */
     enum BindingStatus {

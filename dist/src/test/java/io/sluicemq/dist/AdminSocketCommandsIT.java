@@ -64,7 +64,8 @@ class AdminSocketCommandsIT {
         assertThat(run("reload")).isZero();
 
         assertThat(out.toString().lines())
-                .containsExactly("Reloaded " + file + ": changed address-settings.", "Restart required for: io-threads.");
+                .containsExactly("Reloaded " + file + ": changed address-settings.",
+                        "Restart required for: io-threads.");
     }
 
     @Test

@@ -29,7 +29,8 @@ import tools.jackson.databind.json.JsonMapper;
 class DocLintTest {
 
     private static final List<DocPage> PAGES = DocPage.all();
-    private static final Set<String> LANGUAGES = Set.of("sh", "text", "yaml", "java", "python", "json", "xml", "mermaid");
+    private static final Set<String> LANGUAGES =
+            Set.of("sh", "text", "yaml", "java", "python", "json", "xml", "mermaid");
 
     /** Pages whose Java blocks another test compares with compiled code. */
     private static final Map<String, String> COMPILED = Map.of(

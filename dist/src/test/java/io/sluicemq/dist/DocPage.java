@@ -63,7 +63,8 @@ record DocPage(String name, List<Block> blocks, List<String> prose) {
     record Block(int line, String language, Mark mark, String detail, String text) {}
 
     static List<DocPage> all() {
-        return Stream.concat(OUTSIDE.stream().map(DocPage::read), Stream.concat(in("docs"), in("docs/internals"))).toList();
+        return Stream.concat(OUTSIDE.stream().map(DocPage::read), Stream.concat(in("docs"), in("docs/internals")))
+                .toList();
     }
 
     static Stream<DocPage> in(String dir) {

@@ -98,7 +98,8 @@ class DocPageRunnerIT {
                 ```yaml
                 io-treads: 4
                 ```
-                """)).singleElement().asString().contains("page.md:1: ", "unknown key 'io-treads': did you mean 'io-threads'?");
+                """)).singleElement().asString().contains("page.md:1: ",
+                "unknown key 'io-treads': did you mean 'io-threads'?");
     }
 
     private List<String> problems(String text) throws Exception {

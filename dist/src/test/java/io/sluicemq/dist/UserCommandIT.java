@@ -88,7 +88,8 @@ class UserCommandIT {
                     UserLimit.QUEUES, 3L, UserLimit.MESSAGE_BYTES, 65_536L, UserLimit.SUSPENDED_LINKS, 0L));
             assertThat(user("list")).isZero();
             assertThat(out.toString())
-                    .contains("app: monitor, no password, max-queues 3, max-message-size 64KiB, max-suspended-links 0\n");
+                    .contains(
+                            "app: monitor, no password, max-queues 3, max-message-size 64KiB, max-suspended-links 0\n");
             assertThat(user("alter", "app", "--max-queues", "many")).isEqualTo(2);
             assertThat(err.toString())
                     .isEqualTo(

@@ -240,7 +240,7 @@ public final class AdminSocket implements AutoCloseable {
     }
 
     private static String suppressed(long times) {
-        return times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)";
+        return times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)";
     }
 
     /** Returns the time until the next peer deadline or the end of the backoff; 0 for no timeout. */

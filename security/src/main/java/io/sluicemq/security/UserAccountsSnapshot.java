@@ -23,7 +23,8 @@ public final class UserAccountsSnapshot {
 
     private final DecoyScramKeyGenerator decoys;
 
-    private UserAccountsSnapshot(Map<String, User> byName, Map<String, User> byPreparedName, DecoyScramKeyGenerator decoys) {
+    private UserAccountsSnapshot(Map<String, User> byName, Map<String, User> byPreparedName,
+            DecoyScramKeyGenerator decoys) {
         this.byName = Map.copyOf(byName);
         this.byPreparedName = Map.copyOf(byPreparedName);
         this.decoys = decoys;

@@ -126,7 +126,8 @@ class SaslAuthenticatorTest {
             @ForAll @NotEmpty @CharRange(from = 1, to = '\ud7ff') String password) {
         var own = new SaslAuthenticator(
                 new SnapshotRef<>(
-                        UserAccountsSnapshot.of(List.of(new User(name, password, Optional.empty(), false, UserAccess.ALL)))),
+                        UserAccountsSnapshot
+                                .of(List.of(new User(name, password, Optional.empty(), false, UserAccess.ALL)))),
                 false, NO_THROTTLING);
         assertThat(login(own, "PLAIN", plain("", name, password), REMOTE).principal.name()).isEqualTo(name);
         assertThat(login(own, "AMQPLAIN", table("LOGIN", name, "PASSWORD", password), REMOTE).principal.name())
@@ -153,7 +154,8 @@ class SaslAuthenticatorTest {
     @Test
     void shouldAcceptMultiKilobytePassword() {
         String token = "t".repeat(6 << 10);
-        users.publish(UserAccountsSnapshot.of(List.of(new User("service", token, Optional.empty(), false, UserAccess.ALL))));
+        users.publish(
+                UserAccountsSnapshot.of(List.of(new User("service", token, Optional.empty(), false, UserAccess.ALL))));
         assertThat(login("PLAIN", plain("", "service", token), REMOTE).principal.name())
                 .isEqualTo("service");
         assertThat(login("AMQPLAIN", table("LOGIN", "service", "PASSWORD", token), REMOTE).principal.name())
@@ -313,7 +315,8 @@ class SaslAuthenticatorTest {
 
     @Test
     void shouldUseCurrentUserSnapshot() {
-        users.publish(UserAccountsSnapshot.of(List.of(new User("new", "one", Optional.empty(), false, UserAccess.ALL))));
+        users.publish(
+                UserAccountsSnapshot.of(List.of(new User("new", "one", Optional.empty(), false, UserAccess.ALL))));
         assertThat(login("PLAIN", plain("", "new", "one"), REMOTE).principal).isNotNull();
         assertRefused(login("PLAIN", plain("", "guest", "guest"), LOCAL), "unknown user");
     }
@@ -426,8 +429,9 @@ class SaslAuthenticatorTest {
         assertThatThrownBy(() -> new User("name", "secret\0word", Optional.empty(), false, UserAccess.ALL))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageNotContaining("secret");
-        assertThatThrownBy(() -> UserAccountsSnapshot.of(List.of(new User("a", "x", Optional.empty(), false, UserAccess.ALL),
-                new User("a", "y", Optional.empty(), false, UserAccess.ALL))))
+        assertThatThrownBy(
+                () -> UserAccountsSnapshot.of(List.of(new User("a", "x", Optional.empty(), false, UserAccess.ALL),
+                        new User("a", "y", Optional.empty(), false, UserAccess.ALL))))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("'a'");
     }

@@ -133,7 +133,8 @@ class ScramTest {
                 .isNotEqualTo(salt("SHA-256", "user"));
         assertThat(salt("SHA-256", "nobody")).isNotEqualTo(salt("SHA-512", "nobody"));
         String before = salt("SHA-256", "user");
-        users.publish(UserAccountsSnapshot.of(List.of(new User("nobody", "now", Optional.empty(), false, UserAccess.ALL))));
+        users.publish(
+                UserAccountsSnapshot.of(List.of(new User("nobody", "now", Optional.empty(), false, UserAccess.ALL))));
         assertThat(salt("SHA-256", "user")).isEqualTo(before);
         assertThat(login("nobody", "now").principal.name()).isEqualTo("nobody");
     }

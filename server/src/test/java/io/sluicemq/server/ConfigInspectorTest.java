@@ -171,7 +171,8 @@ class ConfigInspectorTest {
 
     @Test
     void shouldSuggestFullKeysForSuffix() {
-        assertThat(ConfigInspector.explain("max-size-messages", new PrintWriter(out), new PrintWriter(err))).isEqualTo(2);
+        assertThat(ConfigInspector.explain("max-size-messages", new PrintWriter(out), new PrintWriter(err)))
+                .isEqualTo(2);
         assertThat(err.toString()).startsWith("sluicemq config explain: incomplete key 'max-size-messages': use ")
                 .contains("address-settings.max-size-messages or ").contains("virtual-host-limits.max-size-messages");
     }

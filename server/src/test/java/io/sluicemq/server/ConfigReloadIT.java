@@ -136,7 +136,8 @@ class ConfigReloadIT {
                     .hasMessage("the call: address-settings contains 'a.#' twice");
             assertThatThrownBy(() -> broker.addressSettings(List.of(AddressOptions.match("a").maxSizeMessages(0))))
                     .isInstanceOf(IllegalArgumentException.class)
-                    .hasMessage("the call: max-size-messages of 'a' is '0': expected a whole number, or none, at least 1");
+                    .hasMessage(
+                            "the call: max-size-messages of 'a' is '0': expected a whole number, or none, at least 1");
         }
         assertThatThrownBy(() -> SluiceMQ.builder().addressSettings(one, one).start())
                 .isInstanceOf(StartupException.class)

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import io.sluicemq.api.users.UserLimit;
+import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.DeprecatedNames;
@@ -95,6 +96,12 @@ class DeprecatedKeysTest {
         read("io-threads: 1\nloops: 2");
         assertThat(problems).singleElement()
                 .hasToString("a.yaml:2:1: both 'io-threads' and 'loops' are set: use only 'io-threads'");
+    }
+
+    @Test
+    void shouldLetAnotherSourceOverrideADeprecatedKey() {
+        assertThat(read("loops: 2").resolve("io-threads", ConfigLocation.of("--set"), problems)).isPresent();
+        assertThat(problems).isEmpty();
     }
 
     @Test

@@ -160,7 +160,8 @@ class StandaloneServerIT {
                 "SLUICEMQ__LISTENERS__OUTSIDE__PORT", "7", "SLUICEMQ_PORT", "tcp://10.0.0.1:5672");
 
         ServerConfig config = config(new ServeOptions(
-                file, null, null, null, 5, List.of("limits.channel-max=3", "address-settings[a.#].max-size-messages=10"),
+                file, null, null, null, 5,
+                List.of("limits.channel-max=3", "address-settings[a.#].max-size-messages=10"),
                 environment));
 
         assertThat(config.ioThreads()).isEqualTo(5);

@@ -93,13 +93,15 @@ public final class Journal {
      * @throws CorruptJournalException if synced data is missing or corrupt
      * @throws UnsupportedJournalFormatException if the directory holds foreign files or an unsupported format
      */
-    public static Journal open(Disk disk, JournalOptions options, JournalWorkerScheduler workers, JournalReplayVisitor visitor)
+    public static Journal open(Disk disk, JournalOptions options, JournalWorkerScheduler workers,
+            JournalReplayVisitor visitor)
             throws IOException {
         return open(disk, options, workers, visitor, UUID.randomUUID());
     }
 
     /** Opens the journal, using the given ID if it has to be created. */
-    public static Journal open(Disk disk, JournalOptions options, JournalWorkerScheduler workers, JournalReplayVisitor visitor,
+    public static Journal open(Disk disk, JournalOptions options, JournalWorkerScheduler workers,
+            JournalReplayVisitor visitor,
             UUID newId)
             throws IOException {
         JournalRecovery recovery = new JournalRecovery(disk, visitor);
@@ -410,7 +412,7 @@ public final class Journal {
             return false;
         }
         nextFullLineNanos = now + FULL_LOG_INTERVAL_NANOS;
-        String more = suppressedFullLogs == 0 ? "" : " (" + suppressedFullLogs + " similar messages suppressed)";
+        String more = suppressedFullLogs == 0 ? "" : " (" + suppressedFullLogs + " similar lines suppressed)";
         LogEvent.JOURNAL_FULL.log(LOG, "Journal is full; not accepting messages: {}{}", reason, more);
         suppressedFullLogs = 0;
         fullLogged = true;
@@ -444,7 +446,7 @@ public final class Journal {
                         .tryAcquire(workers.nanoTime());
         if (times > 0) {
             event.log(LOG, "{} in {}: {}{}", detail, disk.location(), cause.toString(),
-                    times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)");
+                    times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)");
         }
     }
 }

@@ -159,7 +159,8 @@ class JournalDiskFullIT {
         } catch (IOException e) {
             error = e.getMessage();
         }
-        assumeTrue(error.isEmpty(), "Missing prerequisite: permission to mount a tmpfs (Debian package mount)");
+        assumeTrue(error.isEmpty(),
+                "Missing prerequisite: permission to mount a tmpfs (Debian package mount): " + error);
         mounted = point;
         directory = Files.createDirectory(point.resolve("log"));
     }

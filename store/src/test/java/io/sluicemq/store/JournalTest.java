@@ -347,7 +347,7 @@ class JournalTest {
         }
         assertThat(capture.messages(Level.WARN)).hasSize(2);
         assertThat(capture.messages(Level.WARN).getLast())
-                .endsWith("the disk-free-limit of 1000 (4 similar messages suppressed)");
+                .endsWith("the disk-free-limit of 1000 (4 similar lines suppressed)");
     }
 
     @Test

@@ -97,7 +97,7 @@ final class ListenerConnectionRegistry {
                     limit,
                     kind,
                     peer instanceof InetSocketAddress from ? from.getHostString() : "unknown",
-                    count == 1 ? "" : " (" + (count - 1) + " similar messages suppressed)");
+                    count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)");
         }
     }
 
@@ -106,7 +106,7 @@ final class ListenerConnectionRegistry {
         // Separate rate limits keep non-TLS clients from suppressing certificate errors.
         long count = (certificate == null ? tlsLog : certificateLog).tryAcquire(System.nanoTime());
         if (count > 0) {
-            String more = count == 1 ? "" : " (" + (count - 1) + " similar messages suppressed)";
+            String more = count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)";
             if (certificate == null) {
                 LogEvent.TLS_FAILED.log(LOG, TLS_LINE, connection, reason(cause), more);
             } else {
@@ -146,7 +146,7 @@ final class ListenerConnectionRegistry {
         long count = memoryLog.tryAcquire(System.nanoTime());
         if (count > 0) {
             LogEvent.CONNECTION_OUT_OF_MEMORY.log(LOG, "{}: Connection closed, out of memory: {}{}", connection,
-                    cause.getMessage(), count == 1 ? "" : " (" + (count - 1) + " similar messages suppressed)");
+                    cause.getMessage(), count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)");
         }
     }
 

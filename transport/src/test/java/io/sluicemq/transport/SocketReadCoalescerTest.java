@@ -175,8 +175,9 @@ class SocketReadCoalescerTest {
 
     @Test
     void shouldBatchReadsOfManyPipeliningPeers() {
-        Run run = new Run(MILLISECOND, new PipeliningPeer(5), new PipeliningPeer(6), new PipeliningPeer(7)).until(SECOND)
-                .until(2 * SECOND);
+        Run run =
+                new Run(MILLISECOND, new PipeliningPeer(5), new PipeliningPeer(6), new PipeliningPeer(7)).until(SECOND)
+                        .until(2 * SECOND);
         assertThat(run.iterations).isLessThan(run.commands / 8);
     }
 
@@ -192,10 +193,12 @@ class SocketReadCoalescerTest {
     @Test
     void shouldNotSlowDownAPeerWithSynchronousBatches() {
         Run with = new Run(
-                MILLISECOND, new SynchronousPeer(2, 200_000), new SynchronousPeer(2, 150_000), new SynchronousPeer(2, 180_000))
+                MILLISECOND, new SynchronousPeer(2, 200_000), new SynchronousPeer(2, 150_000),
+                new SynchronousPeer(2, 180_000))
                 .until(10 * SECOND);
         Run without = new Run(
-                0, new SynchronousPeer(2, 200_000), new SynchronousPeer(2, 150_000), new SynchronousPeer(2, 180_000)).until(10 * SECOND);
+                0, new SynchronousPeer(2, 200_000), new SynchronousPeer(2, 150_000), new SynchronousPeer(2, 180_000))
+                .until(10 * SECOND);
         assertThat(with.commands).isGreaterThan(without.commands * 95 / 100);
     }
 

@@ -13,5 +13,6 @@ import org.jspecify.annotations.Nullable;
  * @param properties values of the types documented in {@link Property}
  */
 public record AdminPublishRequest(
-        String exchange, String routingKey, boolean durable, @Nullable Integer priority, @Nullable Long ttlMillis, @Nullable String appId,
+        String exchange, String routingKey, boolean durable, @Nullable Integer priority, @Nullable Long ttlMillis,
+        @Nullable String appId,
         Map<Property, Object> properties, Map<String, @Nullable Object> headers, byte[] body) {}

@@ -69,7 +69,8 @@ public interface BrokerAdmin {
      * @param name null for all addresses
      * @param blockedOnly whether to return only addresses with blocked producers
      */
-    CompletableFuture<List<AddressView>> addresses(@Nullable String virtualHost, @Nullable String name, boolean blockedOnly);
+    CompletableFuture<List<AddressView>> addresses(@Nullable String virtualHost, @Nullable String name,
+            boolean blockedOnly);
 
     /**
      * Returns up to {@code max} addresses per virtual host: those with blocked producers, then full ones, fullest
@@ -98,7 +99,8 @@ public interface BrokerAdmin {
 
     CompletableFuture<@Nullable Void> declareExchange(AdminCaller caller, String virtualHost, ExchangeSpec spec);
 
-    CompletableFuture<@Nullable Void> deleteExchange(AdminCaller caller, String virtualHost, String name, boolean ifUnused);
+    CompletableFuture<@Nullable Void> deleteExchange(AdminCaller caller, String virtualHost, String name,
+            boolean ifUnused);
 
     CompletableFuture<@Nullable Void> bind(AdminCaller caller, String virtualHost, BindingSpec binding);
 

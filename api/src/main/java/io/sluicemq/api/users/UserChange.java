@@ -19,7 +19,8 @@ public record UserChange(
         limits = Map.copyOf(limits);
     }
 
-    public UserChange(@Nullable Optional<String> password, @Nullable Optional<AdminRole> role, @Nullable Boolean loopbackOnly) {
+    public UserChange(@Nullable Optional<String> password, @Nullable Optional<AdminRole> role,
+            @Nullable Boolean loopbackOnly) {
         this(password, role, loopbackOnly, Map.of());
     }
 

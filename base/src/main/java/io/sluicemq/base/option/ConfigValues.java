@@ -35,10 +35,10 @@ public final class ConfigValues {
         return locations.getOrDefault(entry, location);
     }
 
-    /** Finds the entry that {@code key} sets. Accepts a deprecated key, but not together with its replacement. */
+    /** Finds the entry that {@code key} sets. Accepts a deprecated key, unless the same source uses both names. */
     public Optional<ConfigEntry> resolve(String key, ConfigLocation source, List<ConfigProblem> problems) {
         String current = DeprecatedNames.resolveKey(key, section.keys(), source);
-        String first = spellings.putIfAbsent(current, key);
+        String first = spellings.putIfAbsent(source.source() + ":" + current, key);
         if (first != null && !first.equals(key)) {
             problems.add(ConfigProblem.of(source, current,
                     "both '" + first + "' and '" + key + "' are set: use only '" + current + "'"));

@@ -309,7 +309,8 @@ public final class OptionType<T> {
     }
 
     /** Returns the ordering of values, or null if they are unordered. */
-    @Nullable Comparator<? super T> order() {
+    @Nullable
+    Comparator<? super T> order() {
         return order;
     }
 

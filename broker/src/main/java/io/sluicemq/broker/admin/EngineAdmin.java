@@ -30,11 +30,11 @@ import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.VirtualHostView;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.broker.capacity.AddressLimits;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.capacity.AddressLimits;
-import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
@@ -104,7 +104,8 @@ public final class EngineAdmin implements BrokerAdmin {
             }
             BrokerCounters counters = sum.toCounters();
             return new BrokerOverview(
-                    CounterNames.of(counters), rates, counters.messageBytes(), contexts[0].memory.budget().budgetBytes(),
+                    CounterNames.of(counters), rates, counters.messageBytes(),
+                    contexts[0].memory.budget().budgetBytes(),
                     alarm.map(AdminViewMapper::alarm), loops);
         });
     }

@@ -8,10 +8,10 @@ import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.base.HistogramData;
 import io.sluicemq.broker.alarm.ResourceAlarm;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
-import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
@@ -105,7 +105,8 @@ final class MetricsCollector {
                     context.metrics.confirmMetrics.completed(),
                     context.metrics.confirmMetrics.rejected(), context.metrics.confirmMetrics.latencyNanos(),
                     context.metrics.blockedProducers.current(),
-                    context.metrics.blockedProducers.total(), context.metrics.blockedProducers.durationNanos(), sessions.credits().size());
+                    context.metrics.blockedProducers.total(), context.metrics.blockedProducers.durationNanos(),
+                    sessions.credits().size());
         }
     }
 
@@ -128,7 +129,8 @@ final class MetricsCollector {
                 .map(context -> BatchedLoopQuery.query(context.loop, sessions[context.loop.index()].credits()::accounts)
                         .thenCompose(accounts -> BatchedLoopQuery.query(
                                 context.loop, accounts, BatchedLoopQuery.QUEUES,
-                                account -> new ReservedCredit(account, sessions[context.loop.index()].credits().reservedIn(account)))))
+                                account -> new ReservedCredit(account,
+                                        sessions[context.loop.index()].credits().reservedIn(account)))))
                 .toList());
         return CompletableFuture.allOf(queues, others, reserved, loops)
                 .thenCombine(contexts[0].alarms.query(), (ignored, alarm) -> {
@@ -189,7 +191,8 @@ final class MetricsCollector {
             blockedNanos = blockedNanos == null ? each.blockedNanos() : blockedNanos.plus(each.blockedNanos());
         }
         return new MetricsSnapshot(
-                EngineAdmin.countersByName(counters), contexts[0].memory.budget().budgetBytes(), alarm.map(AdminViewMapper::alarm),
+                EngineAdmin.countersByName(counters), contexts[0].memory.budget().budgetBytes(),
+                alarm.map(AdminViewMapper::alarm),
                 loops.getFirst().alarmNanos(), // all loops see the same alarm
                 loops.stream().map(LoopSample::view).toList(), protocols, slow,
                 loops.stream().mapToLong(LoopSample::outstanding).sum(),

@@ -2,8 +2,8 @@ package io.sluicemq.broker.admission;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.memory.LoopMemoryTracker;
 import io.sluicemq.broker.metrics.BlockedProducerMetrics;
 import io.sluicemq.broker.metrics.LoopCounters;

@@ -2,10 +2,10 @@ package io.sluicemq.broker.admission;
 
 import io.sluicemq.api.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.metrics.LoopCounters;
 
 /** An admission request for a single message. Owned by the submitting loop. */
@@ -17,7 +17,8 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     private final CapacityAccount exchange;
 
     /** @param exchange the exchange's account, or null */
-    protected MessageAdmissionRequest(LoopCounters counters, Message message, QueueProxy[] targets, CapacityAccount exchange) {
+    protected MessageAdmissionRequest(LoopCounters counters, Message message, QueueProxy[] targets,
+            CapacityAccount exchange) {
         super(targets, exchanges(exchange));
         this.counters = counters;
         this.message = message;

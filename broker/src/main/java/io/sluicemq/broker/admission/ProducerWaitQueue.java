@@ -1,8 +1,8 @@
 package io.sluicemq.broker.admission;
 
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.eventloop.QueueProxy;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.IdentityHashMap;

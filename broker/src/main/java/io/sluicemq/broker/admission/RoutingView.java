@@ -1,7 +1,7 @@
 package io.sluicemq.broker.admission;
 
-import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.routing.RoutingTable;
 
 /** The read-only view of a virtual host needed to route and admit messages. May be used on any loop. */

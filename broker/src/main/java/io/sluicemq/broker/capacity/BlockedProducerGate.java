@@ -270,7 +270,7 @@ public final class BlockedProducerGate {
                     usage.usedMessages(),
                     ticket.requester().connection(),
                     ticket.requester().producer(),
-                    times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)");
+                    times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)");
         }
     }
 }

@@ -441,7 +441,8 @@ public final class CapacityAccount {
         String prefix = kind == Kind.VIRTUAL_HOST ? "virtual-host-limits " : "";
         List<String> parts = new ArrayList<>();
         if (now.maxMessages() != AddressLimits.NONE) {
-            parts.add(usage.usedMessages() + " of " + now.maxMessages() + " messages (" + prefix + "max-size-messages)");
+            parts.add(
+                    usage.usedMessages() + " of " + now.maxMessages() + " messages (" + prefix + "max-size-messages)");
         }
         if (now.policy() == AddressFullPolicy.PAGE && now.pageLimitBytes() != AddressLimits.NONE) {
             parts.add(usage.usedBytes() + " of " + now.pageLimitBytes() + " bytes (page-limit-bytes)");

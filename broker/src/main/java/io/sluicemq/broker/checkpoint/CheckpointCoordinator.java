@@ -348,7 +348,7 @@ public final class CheckpointCoordinator {
                 LogEvent.CHECKPOINT_FAILED.log(LOG,
                         "Checkpoint write failed; recovery will start from the previous checkpoint. Cause: {}{}",
                         failure.toString(),
-                        count == 1 ? "" : " (" + (count - 1) + " similar messages suppressed)");
+                        count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)");
             }
             nextReclaimNanos = home.nanoTime() + RETRY_DELAY_NANOS;
             scheduleAt(journal.end() + RETRY_BYTES);

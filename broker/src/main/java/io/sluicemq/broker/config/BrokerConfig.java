@@ -2,9 +2,9 @@ package io.sluicemq.broker.config;
 
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.MessageFormat;
-import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.confirm.CompletionParticipant;
 import java.security.SecureRandom;
 import java.util.Base64;
 import java.util.List;

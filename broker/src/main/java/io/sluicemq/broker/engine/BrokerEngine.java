@@ -12,15 +12,15 @@ import io.sluicemq.broker.admin.AdminMessageFactory;
 import io.sluicemq.broker.admin.EngineAdmin;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.alarm.ResourceAlarm;
+import io.sluicemq.broker.capacity.AddressLimits;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.checkpoint.CheckpointCoordinator;
 import io.sluicemq.broker.checkpoint.CompactionHandler;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.config.VirtualHostQuotas;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.capacity.AddressLimits;
-import io.sluicemq.broker.capacity.AddressSettings;
-import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.metrics.BrokerCounters;
@@ -58,7 +58,8 @@ public final class BrokerEngine implements Broker {
      * @param stateListener called on an event loop when the journal's state changes
      */
     public BrokerEngine(
-            BrokerConfig config, List<? extends Loop> loops, RecoveredBrokerState store, Consumer<JournalState> stateListener) {
+            BrokerConfig config, List<? extends Loop> loops, RecoveredBrokerState store,
+            Consumer<JournalState> stateListener) {
         MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), loops.get(0));
         this.contexts = new LoopContext[loops.size()];
         this.sessions = new SessionRegistry[loops.size()];

@@ -33,7 +33,8 @@ public final class BatchedLoopQuery {
     }
 
     /** Queries items owned by {@code loop} and returns the non-null results in order. */
-    public static <S, T> CompletableFuture<List<T>> query(Loop loop, List<S> items, int batchSize, Function<S, T> query) {
+    public static <S, T> CompletableFuture<List<T>> query(Loop loop, List<S> items, int batchSize,
+            Function<S, T> query) {
         if (items.isEmpty()) {
             return CompletableFuture.completedFuture(List.of());
         }

@@ -137,7 +137,7 @@ public final class PeriodicTaskScheduler {
             if (count > 0) {
                 LogEvent.CHECK_FAILED.log(LOG,
                         "Periodic check of {} failed with an internal error and will be retried{}", task.subject,
-                        count == 1 ? "" : " (" + (count - 1) + " similar messages suppressed)",
+                        count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)",
                         e);
             }
         }

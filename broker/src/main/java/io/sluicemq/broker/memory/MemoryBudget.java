@@ -69,7 +69,8 @@ public final class MemoryBudget {
     }
 
     /** Registers a loop and a live view of its queues. Call before the broker starts. */
-    public LoopMemoryTracker addLoop(Loop loop, Collection<Queue> queues, LoopCounters counters, ResourceAlarmMonitor alarms) {
+    public LoopMemoryTracker addLoop(Loop loop, Collection<Queue> queues, LoopCounters counters,
+            ResourceAlarmMonitor alarms) {
         loops.add(new LoopMemoryTracker(this, loop, queues, counters, alarms));
         return loops.getLast();
     }
@@ -164,7 +165,7 @@ public final class MemoryBudget {
                 "Memory alarm raised; producers are blocked. Message memory exceeds the budget of {} MiB{}{}",
                 budgetBytes >> 20,
                 largest.describe(),
-                others == 0 ? "" : " (" + others + " similar messages suppressed)");
+                others == 0 ? "" : " (" + others + " similar lines suppressed)");
         alarmLogged = true;
         if (!blocking) {
             logCleared();

@@ -76,7 +76,8 @@ public final class SlowConsumerReporter {
         }
     }
 
-    public void cycled(QueueContext queue, long messages, long bytes, long sinceMillis, long shortfallMessages, long shortfallBytes) {
+    public void cycled(QueueContext queue, long messages, long bytes, long sinceMillis, long shortfallMessages,
+            long shortfallBytes) {
         long count = cycled.tryAcquire(loop.nanoTime());
         if (count > 0) {
             LogEvent.OLDEST_MESSAGES_DROPPED.log(LOG,
@@ -87,7 +88,7 @@ public final class SlowConsumerReporter {
     }
 
     private static String suppressed(long count) {
-        return count == 1 ? "" : " (" + (count - 1) + " similar messages suppressed)";
+        return count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)";
     }
 
     private static String subject(SlowConsumerEvent consumer) {

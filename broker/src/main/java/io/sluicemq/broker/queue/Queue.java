@@ -112,7 +112,8 @@ public final class Queue implements QueueContext {
 
     /** @param owner the connection that has exclusive use of the queue or whose close deletes it; may be null */
     public Queue(
-            QueueSpec spec, QueueOptions options, String virtualHost, Object owner, Loop loop, QueueBrokerServices effects,
+            QueueSpec spec, QueueOptions options, String virtualHost, Object owner, Loop loop,
+            QueueBrokerServices effects,
             CapacityAccount account) {
         this.name = spec.name();
         this.virtualHost = virtualHost;

@@ -3,8 +3,8 @@ package io.sluicemq.broker.recovery;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalOptions;
-import io.sluicemq.store.RecoveryReport;
 import io.sluicemq.store.JournalWorkerScheduler;
+import io.sluicemq.store.RecoveryReport;
 import io.sluicemq.store.disk.Disk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -30,7 +30,8 @@ public final class RecoveredBrokerState implements AutoCloseable {
      * @throws CorruptJournalException if durable data is missing; no file is modified
      * @throws IOException if the journal is unreadable or contains records unknown to this version
      */
-    public static RecoveredBrokerState open(Disk disk, JournalOptions options, JournalWorkerScheduler workers) throws IOException {
+    public static RecoveredBrokerState open(Disk disk, JournalOptions options, JournalWorkerScheduler workers)
+            throws IOException {
         JournalReplayer recovery = new JournalReplayer();
         try {
             Journal journal = Journal.open(disk, options, workers, recovery);

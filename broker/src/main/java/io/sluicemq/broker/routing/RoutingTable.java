@@ -137,7 +137,8 @@ public final class RoutingTable<Q> {
      * @param extraKeys additional routing keys (RabbitMQ's CC and BCC), applied at every exchange; random access
      */
     public void route(
-            Exchange<Q> exchange, String routingKey, List<String> extraKeys, MessageHeaderSupplier headers, TargetQueueSet<Q> out) {
+            Exchange<Q> exchange, String routingKey, List<String> extraKeys, MessageHeaderSupplier headers,
+            TargetQueueSet<Q> out) {
         if (exchange.isDefault()) {
             routeByName(routingKey, extraKeys, out);
             return;
@@ -255,7 +256,8 @@ public final class RoutingTable<Q> {
         }
         Exchange<Q> source = exchange(binding.source());
         if (source == null) {
-            return new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.NoSuchExchange(binding.source()));
+            return new RoutingTableUpdateResult.Rejected<>(
+                    new RoutingTableUpdateError.NoSuchExchange(binding.source()));
         }
         Q queue = null;
         switch (binding.kind()) {

@@ -24,7 +24,8 @@ public sealed interface RoutingTableUpdateError {
      * @param property {@code type}, {@code durable}, {@code auto_delete}, {@code internal} or
      *     {@code alternate-exchange}
      */
-    record Inequivalent(String name, String property, Object current, Object requested) implements RoutingTableUpdateError {}
+    record Inequivalent(String name, String property, Object current, Object requested)
+            implements RoutingTableUpdateError {}
 
     /** A binding argument is invalid for the exchange type; {@code expected} describes the valid values. */
     record InvalidArgument(String argument, Object value, String expected) implements RoutingTableUpdateError {}

@@ -27,7 +27,8 @@ final class DirectReplyAddress implements ReplyAddress {
         this.consumer = consumer;
     }
 
-    static DirectReplyAddress open(ServerSession session, SessionRegistry registry, String secret, ConsumerTarget consumer) {
+    static DirectReplyAddress open(ServerSession session, SessionRegistry registry, String secret,
+            ConsumerTarget consumer) {
         DirectReplyAddress target =
                 new DirectReplyAddress(session, registry, PREFIX + session.loop().index() + "." + secret, consumer);
         registry.replyAddresses.put(target.name, target);

@@ -8,11 +8,11 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
 import io.sluicemq.broker.admission.credit.CreditReservation;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.capacity.CapacityAccount;
-import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.journal.BrokerJournal;
 import java.util.Set;
 

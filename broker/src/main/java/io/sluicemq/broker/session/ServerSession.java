@@ -36,8 +36,8 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.transaction.LocalTransaction;
-import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
 import io.sluicemq.broker.vhost.QueueOwner;
+import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.HashSet;
@@ -695,7 +695,8 @@ public final class ServerSession
             return;
         }
         SessionRegistry target = registry.peers[index];
-        context.loop.send(target.context.loop, () -> response.done(target.context.loop, target.replyAddresses.containsKey(name)));
+        context.loop.send(target.context.loop,
+                () -> response.done(target.context.loop, target.replyAddresses.containsKey(name)));
     }
 
     // ---- closing

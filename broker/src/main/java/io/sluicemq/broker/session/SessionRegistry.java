@@ -102,7 +102,8 @@ public final class SessionRegistry {
                 callback.onFailure(error);
             }
         };
-        host.acquireClientId(context.loop, spec.identity(), spec.sole(), new CrossLoopCallback<>(context.loop, acquired));
+        host.acquireClientId(context.loop, spec.identity(), spec.sole(),
+                new CrossLoopCallback<>(context.loop, acquired));
     }
 
     BrokerError limitReached(String resource, String owner, String virtualHost, long limit, Object session) {
@@ -160,7 +161,7 @@ public final class SessionRegistry {
         if (count > 0) {
             LogEvent.PARKED_MESSAGES_DROPPED.log(LOG,
                     "Dropped {} blocked, unconfirmed messages because connection {} closed{}", messages, session,
-                    count == 1 ? "" : " (" + (count - 1) + " similar messages suppressed)");
+                    count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)");
         }
     }
 }

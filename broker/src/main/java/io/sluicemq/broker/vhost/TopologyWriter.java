@@ -24,9 +24,9 @@ import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;
 import io.sluicemq.broker.routing.RoutingArguments;
+import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateError;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
-import io.sluicemq.broker.routing.RoutingTable;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -291,7 +291,9 @@ public final class TopologyWriter {
     }
 
     private static String describe(RoutingTableUpdateError.Inequivalent mismatch, Object value, Object other) {
-        return mismatch.property().equals(ALTERNATE) ? QueueRedeclarationCheck.describe(value, other) : "'" + value + "'";
+        return mismatch.property().equals(ALTERNATE)
+                ? QueueRedeclarationCheck.describe(value, other)
+                : "'" + value + "'";
     }
 
     // ---- queues
@@ -496,10 +498,11 @@ public final class TopologyWriter {
         int exchanges = 0;
         int bindings = 0;
         for (TopologyRecord.ExchangeDeclared each : recovered.exchanges()) {
-            RoutingTableUpdateResult<QueueProxy> outcome = table.declareExchange(new io.sluicemq.broker.routing.ExchangeSpec(
-                    each.name(), ExchangeType.fromLabel(each.type()), true, each.autoDelete(), each.internal(),
-                    each.arguments().get(ALTERNATE) == null ? null : each.arguments().get(ALTERNATE).toString(),
-                    RoutingArguments.of(each.arguments())));
+            RoutingTableUpdateResult<QueueProxy> outcome =
+                    table.declareExchange(new io.sluicemq.broker.routing.ExchangeSpec(
+                            each.name(), ExchangeType.fromLabel(each.type()), true, each.autoDelete(), each.internal(),
+                            each.arguments().get(ALTERNATE) == null ? null : each.arguments().get(ALTERNATE).toString(),
+                            RoutingArguments.of(each.arguments())));
             if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 exchanges++;
@@ -558,7 +561,8 @@ public final class TopologyWriter {
             if (listed.declaredBy() != null) {
                 host.queuesByUser().release(listed.declaredBy());
             }
-            if (published.get().removeQueue(queue.name()) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            if (published.get()
+                    .removeQueue(queue.name()) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 publish(applied, null);
             }
             if (queue.owner() instanceof QueueOwner owner) {

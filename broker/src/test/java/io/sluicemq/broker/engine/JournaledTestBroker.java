@@ -2,9 +2,9 @@ package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
+import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.confirm.CompletionParticipant;
-import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.store.Journal;
@@ -82,7 +82,8 @@ final class JournaledTestBroker extends TestBroker {
     private boolean diskPaused;
 
     private record Parts(
-            Setup setup, SimulatedDisk disk, ManualLoopGroup loops, ManualWorkerScheduler workers, RecoveredBrokerState store,
+            Setup setup, SimulatedDisk disk, ManualLoopGroup loops, ManualWorkerScheduler workers,
+            RecoveredBrokerState store,
             List<JournalState> states) {}
 
     private JournaledTestBroker(Parts parts) {

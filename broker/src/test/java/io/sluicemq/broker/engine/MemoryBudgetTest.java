@@ -49,7 +49,7 @@ class MemoryBudgetTest {
             fill();
             assertThat(log.messages(Level.WARN)).hasSize(2);
             assertThat(log.messages(Level.WARN).getLast())
-                    .endsWith("(19 similar messages suppressed)");
+                    .endsWith("(19 similar lines suppressed)");
         }
     }
 

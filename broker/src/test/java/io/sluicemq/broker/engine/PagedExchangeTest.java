@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
-import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.capacity.AddressSettings.Rule;
 import io.sluicemq.broker.capacity.AddressState;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;

@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.ConsumerTarget.DisconnectScope;
-import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.capacity.SlowConsumerPolicy;
 import io.sluicemq.broker.capacity.SlowConsumerSettings;
 import io.sluicemq.broker.capacity.SlowConsumerTopicRules;
 import io.sluicemq.broker.capacity.SlowConsumerTopicRules.TopicRule;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.queue.Queue;
 import java.util.ArrayList;
 import java.util.HashSet;

@@ -10,9 +10,9 @@ import static io.sluicemq.broker.engine.SlowConsumerTestBroker.rule;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.ConsumerTarget.DisconnectScope;
-import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.capacity.SlowConsumerPolicy;
+import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;

@@ -49,7 +49,8 @@ class TestBroker {
                 new BrokerConfig(List.of("/"), memoryBudgetBytes, () -> "name-" + names++), all(loops));
     }
 
-    TestBroker(ManualLoopGroup loops, BrokerConfig config, RecoveredBrokerState store, Consumer<JournalState> storeWatch) {
+    TestBroker(ManualLoopGroup loops, BrokerConfig config, RecoveredBrokerState store,
+            Consumer<JournalState> storeWatch) {
         this.loops = loops;
         engine = new BrokerEngine(config, all(loops), store, storeWatch);
     }

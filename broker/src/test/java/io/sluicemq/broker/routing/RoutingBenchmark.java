@@ -29,11 +29,14 @@ final class RoutingBenchmark {
             to.bind("amq.headers", "queue-" + i % 1_000, Map.of("event", "created", "tenant", i));
         }
         measureRoutes("default, 1,000 queues", to, "", i -> "queue-" + i, MessageHeaderSupplier.NONE);
-        measureRoutes("direct, 1,000 bindings, 1 matches", to, "amq.direct", i -> "key-" + i, MessageHeaderSupplier.NONE);
+        measureRoutes("direct, 1,000 bindings, 1 matches", to, "amq.direct", i -> "key-" + i,
+                MessageHeaderSupplier.NONE);
         measureRoutes("fanout to 20", to, "amq.fanout", i -> "k", MessageHeaderSupplier.NONE);
         measureRoutes("topic, 2 bindings match", to, "few", i -> "stock.s" + i + ".nyse", MessageHeaderSupplier.NONE);
-        measureRoutes("topic, 100,000, one key", to, "many", i -> "device.55.room.temperature", MessageHeaderSupplier.NONE);
-        measureRoutes("topic, 100,000, 1,000 keys", to, "many", i -> "device." + 5 * i + ".room.t", MessageHeaderSupplier.NONE);
+        measureRoutes("topic, 100,000, one key", to, "many", i -> "device.55.room.temperature",
+                MessageHeaderSupplier.NONE);
+        measureRoutes("topic, 100,000, 1,000 keys", to, "many", i -> "device." + 5 * i + ".room.t",
+                MessageHeaderSupplier.NONE);
         measureRoutes("topic, 100,000, none matches", to, "many", i -> "room.t.b" + i, MessageHeaderSupplier.NONE);
         Map<String, Object> headers = Map.of("event", "created", "tenant", 77, "note", "x");
         measureRoutes("headers, 10,000, 1 matches", to, "amq.headers", i -> "", () -> headers);
@@ -70,7 +73,8 @@ final class RoutingBenchmark {
     }
 
     private static void measureRoutes(
-            String what, RoutingTableBuilder to, String exchange, IntFunction<String> key, MessageHeaderSupplier headers) {
+            String what, RoutingTableBuilder to, String exchange, IntFunction<String> key,
+            MessageHeaderSupplier headers) {
         String[] keys = new String[1_000];
         for (int i = 0; i < keys.length; i++) {
             keys[i] = key.apply(i);

@@ -179,7 +179,8 @@ class RoutingScaleIT {
             TargetQueueSet<TestQueue> out) {
         for (int i = 0; i < ROUTES; i++) {
             out.clear();
-            table.route(table.exchange(exchange), key, i % 2 == 0 ? extraKeys : List.of(), MessageHeaderSupplier.NONE, out);
+            table.route(table.exchange(exchange), key, i % 2 == 0 ? extraKeys : List.of(), MessageHeaderSupplier.NONE,
+                    out);
         }
     }
 

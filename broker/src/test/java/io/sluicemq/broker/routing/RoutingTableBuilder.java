@@ -81,7 +81,8 @@ final class RoutingTableBuilder {
         return route(table, exchange, "", () -> headers);
     }
 
-    static List<String> route(RoutingTable<TestQueue> table, String exchange, String key, MessageHeaderSupplier headers) {
+    static List<String> route(RoutingTable<TestQueue> table, String exchange, String key,
+            MessageHeaderSupplier headers) {
         TargetQueueSet<TestQueue> out = new TargetQueueSet<>();
         table.route(table.exchange(exchange), key, headers, out);
         return names(out);

@@ -54,7 +54,8 @@ class RoutingTableTest {
                 table.bind(Binding.toExchange("amq.direct", "", "k")),
                 table.unbind(Binding.toExchange("amq.direct", "", "k"))))
                 .allSatisfy(
-                        outcome -> assertThat(refusal(outcome)).isEqualTo(new RoutingTableUpdateError.DefaultExchange()));
+                        outcome -> assertThat(refusal(outcome))
+                                .isEqualTo(new RoutingTableUpdateError.DefaultExchange()));
     }
 
     @Test
@@ -388,7 +389,8 @@ class RoutingTableTest {
         to.queues("q").bind("amq.direct", "q", "k");
         RoutingTable<TestQueue> before = to.table();
         to.removeQueue("q");
-        assertThat(RoutingTableBuilder.route(before, "amq.direct", "k", MessageHeaderSupplier.NONE)).containsExactly("q");
+        assertThat(RoutingTableBuilder.route(before, "amq.direct", "k", MessageHeaderSupplier.NONE))
+                .containsExactly("q");
         assertThat(RoutingTableBuilder.route(before, "", "q", MessageHeaderSupplier.NONE)).containsExactly("q");
         assertThat(before.bindingsToQueue("q")).hasSize(1);
     }

@@ -17,5 +17,6 @@ public enum BenchmarkProtocol {
         }
     };
 
-    public abstract LoadGeneratorClient open(BenchmarkConfig plan, FirstFailureRecorder failure) throws BenchmarkException;
+    public abstract LoadGeneratorClient open(BenchmarkConfig plan, FirstFailureRecorder failure)
+            throws BenchmarkException;
 }

@@ -217,7 +217,8 @@ public final class BenchmarkRunner {
         return true;
     }
 
-    private BenchmarkResult result(CounterSnapshot begin, CounterSnapshot end, boolean progressed, LoadGeneratorClient client)
+    private BenchmarkResult result(CounterSnapshot begin, CounterSnapshot end, boolean progressed,
+            LoadGeneratorClient client)
             throws BenchmarkException {
         CounterSnapshot drained = read();
         double seconds = end.secondsSince(begin);

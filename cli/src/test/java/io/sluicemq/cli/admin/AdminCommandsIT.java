@@ -78,7 +78,8 @@ class AdminCommandsIT {
                         List.of(
                                 new QueueUsage("orders", 90, 0, 7, false, List.of(
                                         new ConsumerUsage("10.0.0.4:7000 -> 10.0.0.2:5672", "ctag1", 7,
-                                                12.54, -1, null)), null),
+                                                12.54, -1, null)),
+                                        null),
                                 new QueueUsage("audit\u001b[31m", 97, 3, 0, false, List.of(), null))),
                 new AddressView(
                         "/", "news", "exchange",

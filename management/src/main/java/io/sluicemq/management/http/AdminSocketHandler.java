@@ -49,7 +49,7 @@ public final class AdminSocketHandler implements AdminSocket.Handler {
     public CompletableFuture<ObjectNode> handle(ObjectNode request) {
         String command = request.path("command").asString("");
         return switch (command) {
-            case "why" -> query(routes::why, request);
+            case "why" -> query(call -> routes.why(call, false), request);
             case "addresses" -> query(routes::addresses, request);
             case "reload" -> reload(() -> call(routes::reload, request));
             case "users" -> reload(() -> ApiJson.object().put("users", reloadUsers.getAsInt()));

@@ -58,7 +58,8 @@ final class FlowControlHttpRoutes {
                 HttpRoute.get("/api/addresses/{vhost}/{name}", AdminRole.MONITOR,
                         "The queue and exchange addresses with this name", this::named),
                 HttpRoute.get("/api/why", AdminRole.MONITOR,
-                        "Addresses that are full or have blocked producers, and any resource alarm", this::why)
+                        "Addresses that are full or have blocked producers, and any resource alarm",
+                        call -> why(call, true))
                         .with("subject", "string", "an address name, or part of a blocked connection's name"),
                 HttpRoute.get("/api/events", AdminRole.MONITOR, "Recent events, newest first", this::events)
                         .with("kind", "string", "restrict to this event kind")
@@ -109,13 +110,15 @@ final class FlowControlHttpRoutes {
         return ApiResponse.of(all);
     }
 
-    ApiResponse why(ApiRequest call) {
+    /** @param brief whether to use the short, cached list that consoles poll */
+    ApiResponse why(ApiRequest call, boolean brief) {
         CompletableFuture<Optional<ResourceAlarmView>> alarmFuture = broker.resourceAlarm();
         String subject = call.query("subject");
         int omitted = 0;
         List<AddressView> found;
         if (subject == null) {
-            BackpressureView pressure = snapshots.pressure(call);
+            BackpressureView pressure =
+                    brief ? snapshots.pressure(call) : call.await(broker.backpressure(ListPaginator.MAX_UNPAGED));
             found = pressure.addresses();
             omitted = call.visible(broker.virtualHosts()).stream()
                     .mapToInt(each -> pressure.omitted().getOrDefault(each, 0))

@@ -105,7 +105,7 @@ public final class HttpApi {
             if (times > 0) {
                 LogEvent.REQUEST_FAILED.log(LOG, "Internal error in HTTP request {} {}{}", request.method(),
                         printable(request.rawPath()),
-                        times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)", e);
+                        times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)", e);
             }
             return ApiResponse.error(500, "internal_error", "internal error; see the broker log");
         }

@@ -41,7 +41,8 @@ final class LimitHttpRoutes {
         return List.of(
                 HttpRoute.get("/api/user-limits", AdminRole.ADMINISTRATOR, "All user limits", this::ofUsers),
                 HttpRoute.get("/api/user-limits/{name}", AdminRole.ADMINISTRATOR, "The limits of a user", this::ofUser),
-                HttpRoute.put(USER_LIMIT_PATH, AdminRole.ADMINISTRATOR, "Sets a limit of a user", BODY, this::limitUser),
+                HttpRoute.put(USER_LIMIT_PATH, AdminRole.ADMINISTRATOR, "Sets a limit of a user", BODY,
+                        this::limitUser),
                 HttpRoute.delete(USER_LIMIT_PATH, AdminRole.ADMINISTRATOR, "Removes a limit of a user",
                         call -> change(call, Quota.UNLIMITED)),
                 HttpRoute.get("/api/vhost-limits", AdminRole.MONITOR, "All vhost limits", this::ofHosts),

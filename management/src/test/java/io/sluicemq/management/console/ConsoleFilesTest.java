@@ -23,7 +23,8 @@ class ConsoleFilesTest {
         try (Stream<Path> files = Files.walk(SOURCES)) {
             assertThat(files.filter(Files::isRegularFile).map(each -> SOURCES.relativize(each).toString()))
                     .containsExactlyInAnyOrderElementsOf(
-                            Stream.concat(Stream.of(ConsoleHttpRoutes.INDEX), ConsoleHttpRoutes.FILES.stream()).toList());
+                            Stream.concat(Stream.of(ConsoleHttpRoutes.INDEX), ConsoleHttpRoutes.FILES.stream())
+                                    .toList());
         }
         assertThat(ConsoleHttpRoutes.routes()).extracting(HttpRoute::path).contains("/", "/console/app.js")
                 .doesNotHaveDuplicates();

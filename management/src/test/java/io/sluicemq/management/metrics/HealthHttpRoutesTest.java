@@ -50,7 +50,8 @@ class HealthHttpRoutesTest {
                 "notReadyReasons", reasons, "nodeName", "n", "version", "v", "users",
                 of(UserDirectory.class, Map.of())));
         HttpApi api = new HttpApi(
-                asked, server, new HealthHttpRoutes(asked, server, Duration.ofMillis(50)).routes(), Duration.ofSeconds(1));
+                asked, server, new HealthHttpRoutes(asked, server, Duration.ofMillis(50)).routes(),
+                Duration.ofSeconds(1));
         return api.respond(new HttpApi.Request(
                 "GET", path, Map.of(), Map.of(), HttpApi.Body.NONE, new Peer("192.0.2.1:1", false)));
     }

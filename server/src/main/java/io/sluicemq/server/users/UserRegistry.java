@@ -71,7 +71,8 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
      * @param users the result of {@link #assemble}
      * @param accessChanged applies changed permissions to open connections
      */
-    public UserRegistry(ServerConfig config, UsersFileContents stored, UserAccountsSnapshot users, Runnable accessChanged) {
+    public UserRegistry(ServerConfig config, UsersFileContents stored, UserAccountsSnapshot users,
+            Runnable accessChanged) {
         this.state = new UserSources(config.users(), stored, UserSources.fileOf(config));
         this.accessChanged = accessChanged;
         users.apply(users);
@@ -119,7 +120,8 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
      * @param now the contents of the users file, or null
      * @param all the result of {@link #assemble}
      */
-    public synchronized void replace(ServerConfig config, UsersFileContents now, UserAccountsSnapshot all, String actor) {
+    public synchronized void replace(ServerConfig config, UsersFileContents now, UserAccountsSnapshot all,
+            String actor) {
         // Losing the users file must not re-enable guest.
         boolean lost = now == null && state.stored != null;
         UsersFileContents kept = lost ? UsersFileContents.empty() : now;

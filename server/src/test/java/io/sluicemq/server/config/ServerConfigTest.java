@@ -196,7 +196,8 @@ class ServerConfigTest {
     @Test
     void shouldReadAmqp10Settings() throws ConfigException {
         assertThat(read("").amqp10()).isEqualTo(new Amqp10Config(true, 256 << 10, 1_000));
-        assertThat(read("amqp10: {auto-create-queues: false, producer-window-size: 1MiB, producer-window-messages: 50}").amqp10())
+        assertThat(read("amqp10: {auto-create-queues: false, producer-window-size: 1MiB, producer-window-messages: 50}")
+                .amqp10())
                 .isEqualTo(new Amqp10Config(false, 1 << 20, 50));
     }
 
@@ -334,7 +335,8 @@ class ServerConfigTest {
                 wrong("[a]: 1", "1:1: a key is a list: expected a word"),
                 wrong("listeners: {\"\": {}}", "1:13: '' in listeners: expected " + NAME),
                 // Shapes
-                wrong("just words", "1:1: the file is a single value: expected keys and values, such as 'io-threads: 4'"),
+                wrong("just words",
+                        "1:1: the file is a single value: expected keys and values, such as 'io-threads: 4'"),
                 wrong("- io-threads: 1", "1:1: the file is a list: expected keys and values, such as 'io-threads: 4'"),
                 wrong("limits: 5", "1:9: limits is a single value: expected " + SECTION),
                 wrong("listeners: [amqp]", "1:12: listeners is a list: expected a section for each name"),

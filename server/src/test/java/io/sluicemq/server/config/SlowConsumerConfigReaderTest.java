@@ -116,10 +116,12 @@ class SlowConsumerConfigReaderTest {
         "ring; flow; expected address-full-policy block or page, or no limit",
     })
     void shouldRejectConflictWithAddressFullPolicy(String full, String policy, String expected) {
-        String limits = "address-settings:\n- {match: 'q.*', max-size-messages: 9, address-full-policy: " + full + "}\n";
+        String limits =
+                "address-settings:\n- {match: 'q.*', max-size-messages: 9, address-full-policy: " + full + "}\n";
         assertThatThrownBy(() -> read(limits
                 + "- match: q.a\n  slow-consumer: {message-count: 5, policy: {name: " + policy + "}}\n"))
-                .hasMessageContaining("4:52: address-settings[1].slow-consumer.policy.name is invalid: '" + policy + "'")
+                .hasMessageContaining(
+                        "4:52: address-settings[1].slow-consumer.policy.name is invalid: '" + policy + "'")
                 .hasMessageContaining(expected);
     }
 

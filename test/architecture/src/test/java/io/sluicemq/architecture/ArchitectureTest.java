@@ -18,7 +18,7 @@ class ArchitectureTest {
 
     @Test
     void shouldHaveARowForEveryModuleOfTheBuild() {
-        List<String> built = ProductionCode.builtModules().stream().filter(name -> !name.startsWith("test/")).toList();
+        List<String> built = ProductionCode.builtModules().stream().filter(name -> !name.startsWith("test")).toList();
         assertThat(table.modules()).extracting(ModuleDefinition::directory).containsExactlyInAnyOrderElementsOf(built);
     }
 

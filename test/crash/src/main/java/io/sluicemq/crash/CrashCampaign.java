@@ -117,9 +117,10 @@ public final class CrashCampaign implements Callable<Integer> {
         checkOptions();
         long chosen = seed == null ? System.nanoTime() : seed;
         Path workDir = dir == null ? Files.createTempDirectory("sluicemq-crash-") : Files.createDirectories(dir);
-        String repeat = "test/run crash --rounds " + rounds + " --seed " + chosen + " --max-load-millis " + maxLoadMillis
-                + (sync == null ? "" : " --sync " + sync.name().toLowerCase(Locale.ROOT))
-                + (config == null ? "" : " --config " + config);
+        String repeat =
+                "test/run crash --rounds " + rounds + " --seed " + chosen + " --max-load-millis " + maxLoadMillis
+                        + (sync == null ? "" : " --sync " + sync.name().toLowerCase(Locale.ROOT))
+                        + (config == null ? "" : " --config " + config);
         out.println("Running in " + workDir + "; to repeat: " + repeat);
         runRounds(workDir, new Random(chosen));
         findings.count("messages sent to queues", ledger.copies());

@@ -57,7 +57,8 @@ class CrashCampaignTest {
         assertThat(exit).isEqualTo(1);
         assertThat(printed())
                 .contains("FAULT: restart 0: the broker has not started, exit code 2: " + config + ":1:1: unknown key")
-                .endsWith("repeat with test/run crash --rounds 3 --seed 7 --max-load-millis 3000 --config " + config + "\n");
+                .endsWith("repeat with test/run crash --rounds 3 --seed 7 --max-load-millis 3000 --config " + config
+                        + "\n");
         assertThat(dir.resolve("broker-1.log")).isNotEmptyFile();
     }
 

@@ -323,7 +323,7 @@ class FullDiskTest {
             } catch (IOException e) {
                 failure = e.getMessage();
             }
-            assumeTrue(failure.isEmpty(), "Missing prerequisite: prlimit (Debian package util-linux)");
+            assumeTrue(failure.isEmpty(), "Missing prerequisite: prlimit (Debian package util-linux): " + failure);
 
             assertThat(broker.awaitExit()).isEqualTo(1);
 

@@ -31,7 +31,8 @@ final class TmpfsDisk implements AutoCloseable {
         } catch (IOException e) {
             failure = e.getMessage();
         }
-        assumeTrue(failure.isEmpty(), "Missing prerequisite: permission to mount a tmpfs (Debian package mount)");
+        assumeTrue(failure.isEmpty(),
+                "Missing prerequisite: permission to mount a tmpfs (Debian package mount): " + failure);
         return new TmpfsDisk(point);
     }
 

@@ -1,13 +1,13 @@
 package io.sluicemq.simulation;
 
 import io.sluicemq.base.BoundedUsage;
-import io.sluicemq.broker.engine.EngineInspector;
-import io.sluicemq.broker.engine.EngineInspector.BlockedRequestView;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.capacity.GateOracle;
+import io.sluicemq.broker.engine.EngineInspector;
+import io.sluicemq.broker.engine.EngineInspector.BlockedRequestView;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
 import java.util.ArrayList;

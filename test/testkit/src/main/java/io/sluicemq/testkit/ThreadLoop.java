@@ -1,7 +1,7 @@
 package io.sluicemq.testkit;
 
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.DeferredLoopWork;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.TaskFailureHandler;
 import java.util.concurrent.LinkedBlockingQueue;
 

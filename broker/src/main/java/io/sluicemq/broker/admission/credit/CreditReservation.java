@@ -12,9 +12,9 @@ import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.AdmissionRequest;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.routing.RoutingTable;
 import java.util.List;
 import java.util.Map;
@@ -612,7 +612,8 @@ public final class CreditReservation implements ProducerCredits {
                     return false;
                 }
             }
-            return requestPlan.reservedExchange() == null || CreditAccountSet.blocksProducers(requestPlan.reservedExchange());
+            return requestPlan.reservedExchange() == null
+                    || CreditAccountSet.blocksProducers(requestPlan.reservedExchange());
         }
 
         private int grantable(CapacityAccount.Grant pool) {

@@ -243,7 +243,8 @@ public final class Dispatcher {
             }
             dequeue.removePresettled(entry);
             if (!consumer.hasEnded()) {
-                queue.memory().updateInFlight(consumer.unwrittenBytes() - entry.windowBytes(), consumer.unwrittenBytes());
+                queue.memory().updateInFlight(consumer.unwrittenBytes() - entry.windowBytes(),
+                        consumer.unwrittenBytes());
             }
         } else {
             awaitAck(entry);

@@ -49,7 +49,8 @@ final class SelectorScanner {
     private long reads;
 
     SelectorScanner(
-            QueueContext queue, Dispatcher dispatcher, ReadyMessages ready, QueuePager pager, PagedEntryMapper mapper, MessageGroups groups) {
+            QueueContext queue, Dispatcher dispatcher, ReadyMessages ready, QueuePager pager, PagedEntryMapper mapper,
+            MessageGroups groups) {
         this.queue = queue;
         this.dispatcher = dispatcher;
         this.ready = ready;

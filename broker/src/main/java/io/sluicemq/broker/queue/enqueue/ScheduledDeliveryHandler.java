@@ -74,7 +74,8 @@ public final class ScheduledDeliveryHandler {
     void add(int level, Message message, long position, int share, long expiresAtMillis) {
         long location = position;
         int bytes = share;
-        if (position == QueueEntry.NOT_JOURNALED && queue.memory().isMemoryTight() && consumers.allowTransientPaging()) {
+        if (position == QueueEntry.NOT_JOURNALED && queue.memory().isMemoryTight()
+                && consumers.allowTransientPaging()) {
             long written = queue.journal().writeTransient(message);
             if (written >= 0) {
                 location = written + PagedIndex.TRANSIENT;

@@ -150,7 +150,8 @@ public final class IndexBlockCodec {
      * @param headers false for the older encoding, whose header sizes are reported as 0
      * @throws MalformedRecordException if the block is malformed; earlier entries have been visited by then
      */
-    public static void decode(ByteBuffer in, boolean headers, PagedIndex.EntryVisitor out) throws MalformedRecordException {
+    public static void decode(ByteBuffer in, boolean headers, PagedIndex.EntryVisitor out)
+            throws MalformedRecordException {
         int remaining = NumberCodec.readInt(in);
         if (remaining < 0 || remaining > MAX_ENTRIES) {
             throw new MalformedRecordException("invalid entry count in checkpoint index block: " + remaining);

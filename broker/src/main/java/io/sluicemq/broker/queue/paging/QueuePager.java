@@ -258,7 +258,9 @@ public final class QueuePager implements PagedMessageExpiry {
             int share = entry.share;
             if (!entry.isJournaled()) {
                 long position =
-                        consumers.allowTransientPaging() ? queue.journal().writeTransient(entry.message) : QueueJournal.TOO_LARGE;
+                        consumers.allowTransientPaging()
+                                ? queue.journal().writeTransient(entry.message)
+                                : QueueJournal.TOO_LARGE;
                 if (position == QueueJournal.JOURNAL_FULL) {
                     budget.onJournalFull();
                 }
@@ -562,7 +564,8 @@ public final class QueuePager implements PagedMessageExpiry {
         long location = entry.position;
         int share = entry.share;
         if (!entry.isJournaled()) {
-            long written = consumers.allowTransientPaging() ? queue.journal().writeTransient(message) : QueueJournal.TOO_LARGE;
+            long written =
+                    consumers.allowTransientPaging() ? queue.journal().writeTransient(message) : QueueJournal.TOO_LARGE;
             location = written < 0 ? PagedIndex.IN_MEMORY : written + PagedIndex.TRANSIENT;
             share = written < 0 ? 0 : queue.journal().lastRecordBytes();
         }
@@ -618,7 +621,7 @@ public final class QueuePager implements PagedMessageExpiry {
             LogEvent.MESSAGES_UNREADABLE.log(LOG,
                     "Failed to read paged messages of {} from the journal; retrying in 5 s. Cause: {}{}", queue,
                     failure.toString(),
-                    times == 1 ? "" : " (" + (times - 1) + " similar messages suppressed)");
+                    times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)");
         }
     }
 

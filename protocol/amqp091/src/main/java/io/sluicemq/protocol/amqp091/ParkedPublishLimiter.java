@@ -250,7 +250,7 @@ final class ParkedPublishLimiter {
                     action,
                     describe(reason),
                     bytes,
-                    count == 1 ? "" : " (" + (count - 1) + " similar messages suppressed)");
+                    count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)");
         }
     }
 

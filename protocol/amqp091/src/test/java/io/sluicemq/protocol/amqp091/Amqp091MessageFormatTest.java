@@ -31,7 +31,8 @@ class Amqp091MessageFormatTest {
 
     private static Object selectable(BasicProperties properties, boolean durable, String identifier) {
         Message message = new Message(
-                Amqp091MessageFormat.INSTANCE, "", "q", List.of(), properties.bytes(), new byte[0], durable, 0, Message.NO_TTL,
+                Amqp091MessageFormat.INSTANCE, "", "q", List.of(), properties.bytes(), new byte[0], durable, 0,
+                Message.NO_TTL,
                 null);
         return Amqp091MessageFormat.INSTANCE.selectorValue(message, identifier);
     }

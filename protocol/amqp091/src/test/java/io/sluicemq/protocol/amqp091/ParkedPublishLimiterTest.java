@@ -399,6 +399,6 @@ class ParkedPublishLimiterTest {
                 + TEXT + ", and the client keeps publishing; 270336 bytes on this connection are waiting for capacity";
         assertThat(lines.list)
                 .extracting(ILoggingEvent::getFormattedMessage)
-                .isEqualTo(List.of(line, line + " (3 similar messages suppressed)"));
+                .isEqualTo(List.of(line, line + " (3 similar lines suppressed)"));
     }
 }

@@ -397,7 +397,8 @@ class ConsoleTest {
             for (String page : List.of("queues/%2F/orders", "exchanges/%2F/stocks", connection.substring(2))) {
                 go(page);
                 awaitText("Actions require the operator role.");
-                assertThat(browser.eval("document.querySelectorAll('.actions button').length").asInt()).as(page).isZero();
+                assertThat(browser.eval("document.querySelectorAll('.actions button').length").asInt()).as(page)
+                        .isZero();
             }
             assertThat(browser.text()).contains("blocked for").contains("is stalled");
             go("settings");

@@ -110,7 +110,8 @@ class BlockedProducerDiagnosticsTest {
                 MessageProperties.MINIMAL_PERSISTENT_BASIC, 50,
                 100);
         mailbox.next(7);
-        InteropFixture.until("the publisher is blocked", () -> sender.sent() == 50 && sender.isBlocked() && lab.depth("orders") == 13);
+        InteropFixture.until("the publisher is blocked",
+                () -> sender.sent() == 50 && sender.isBlocked() && lab.depth("orders") == 13);
         publishing.createChannel(); // a round trip, so all earlier frames have arrived
 
         List<String> lines = output("why");

@@ -51,7 +51,8 @@ class BlockedPublisherTest {
         BackgroundPublisher sender =
                 BackgroundPublisher.start(channel, full, mode, MessageProperties.MINIMAL_PERSISTENT_BASIC, MESSAGES,
                         BODY_BYTES);
-        InteropFixture.until("the publisher is blocked", () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
+        InteropFixture.until("the publisher is blocked",
+                () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
         return sender;
     }
 

@@ -73,7 +73,8 @@ class HeadOfLineBlockingTest {
         Channel held = connection.createChannel();
         BackgroundPublisher sender =
                 BackgroundPublisher.start(held, full, mode, properties(persistent), MESSAGES, BODY_BYTES);
-        InteropFixture.until("the publisher is blocked", () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
+        InteropFixture.until("the publisher is blocked",
+                () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
         assertThat(sender.isDone()).isFalse();
 
         // Another channel publishes to another queue, and its consumer is on this connection, too.
@@ -117,7 +118,8 @@ class HeadOfLineBlockingTest {
         BackgroundPublisher sender =
                 BackgroundPublisher.start(connection.createChannel(), full, Mode.PLAIN, properties(false), MESSAGES,
                         BODY_BYTES);
-        InteropFixture.until("the publisher is blocked", () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
+        InteropFixture.until("the publisher is blocked",
+                () -> lab.counters().parkedMessages() > 0 && sender.isBlocked());
 
         // Longer than the heartbeat timeout of either side.
         await().during(Duration.ofMillis(3_200)).atMost(Duration.ofSeconds(5))

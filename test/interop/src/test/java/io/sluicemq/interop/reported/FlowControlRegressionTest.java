@@ -91,7 +91,8 @@ class FlowControlRegressionTest {
             Path filler = Files.write(disk.resolve("filler"), new byte[18 << 20]);
 
             for (BlockedProducer producer : producers) {
-                assertThat(producer.notifications.poll(5, TimeUnit.SECONDS)).as("%s is notified", producer.mode).contains("disk");
+                assertThat(producer.notifications.poll(5, TimeUnit.SECONDS)).as("%s is notified", producer.mode)
+                        .contains("disk");
             }
             Files.delete(filler);
             for (BlockedProducer producer : producers) {

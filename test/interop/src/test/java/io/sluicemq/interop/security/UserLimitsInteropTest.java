@@ -152,7 +152,8 @@ class UserLimitsInteropTest {
         try {
             producer.send(bytes(session, 2_001));
         } catch (JMSException e) {
-            assertThat(e).as("what a client that waits would get").hasMessageContaining("exceeds the size limit of 1000 bytes");
+            assertThat(e).as("what a client that waits would get")
+                    .hasMessageContaining("exceeds the size limit of 1000 bytes");
         }
         assertThatThrownBy(session::commit).isInstanceOf(TransactionRolledBackException.class)
                 .hasMessageContaining("exceeds the size limit of 1000 bytes");

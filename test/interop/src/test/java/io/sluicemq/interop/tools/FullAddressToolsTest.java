@@ -141,7 +141,8 @@ class FullAddressToolsTest {
         ExternalClientProcess tool = start(lab, client, queue, "uncooperative", 2_000, BODY_BYTES);
 
         assertThat(tool.awaitLine("")).contains("RESOURCE_ERROR - address '" + queue
-                + "' in vhost '/' is full: max-size-messages " + LIMIT + ", and the limit on blocked publishes is exceeded");
+                + "' in vhost '/' is full: max-size-messages " + LIMIT
+                + ", and the limit on blocked publishes is exceeded");
         tool.awaitLine("goes on");
         // Publishes parked before the close are still stored when capacity is freed.
         assertThat(lab.counters().parkedMessages()).isPositive();

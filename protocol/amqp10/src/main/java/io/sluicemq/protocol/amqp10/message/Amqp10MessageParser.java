@@ -129,14 +129,17 @@ public final class Amqp10MessageParser {
 
     /** §3.2: sections are ordered, only data and amqp-sequence may repeat, and body types cannot be mixed. */
     private static void checkOrder(int last, int section) throws MalformedMessageException {
-        boolean repeated = section == last && (section == MessageSectionCode.DATA || section == MessageSectionCode.AMQP_SEQUENCE);
+        boolean repeated =
+                section == last && (section == MessageSectionCode.DATA || section == MessageSectionCode.AMQP_SEQUENCE);
         if (section <= last && !repeated) {
             throw new MalformedMessageException(
-                    "message section " + MessageSectionCode.name(section) + " must not follow " + MessageSectionCode.name(last));
+                    "message section " + MessageSectionCode.name(section) + " must not follow "
+                            + MessageSectionCode.name(last));
         }
         if (!repeated && MessageSectionCode.isBody(section) && MessageSectionCode.isBody(last)) {
             throw new MalformedMessageException(
-                    "message body has both " + MessageSectionCode.name(last) + " and " + MessageSectionCode.name(section));
+                    "message body has both " + MessageSectionCode.name(last) + " and "
+                            + MessageSectionCode.name(section));
         }
     }
 
@@ -144,7 +147,8 @@ public final class Amqp10MessageParser {
         return switch (section) {
             case MessageSectionCode.HEADER -> header(value);
             case MessageSectionCode.PROPERTIES -> properties(value);
-            case MessageSectionCode.DELIVERY_ANNOTATIONS, MessageSectionCode.MESSAGE_ANNOTATIONS, MessageSectionCode.FOOTER ->
+            case MessageSectionCode.DELIVERY_ANNOTATIONS, MessageSectionCode.MESSAGE_ANNOTATIONS,
+                    MessageSectionCode.FOOTER ->
                 annotations(section, value);
             case MessageSectionCode.APPLICATION_PROPERTIES -> applicationProperties(value);
             case MessageSectionCode.DATA -> validator.binaryEnd(value);
@@ -221,10 +225,12 @@ public final class Amqp10MessageParser {
     private static boolean fitsProperty(int field, int code) {
         return switch (field) {
             case MessageSectionCode.MESSAGE_ID, MessageSectionCode.CORRELATION_ID ->
-                Amqp10TypeCode.isString(code) || Amqp10TypeCode.isUlong(code) || code == Amqp10TypeCode.UUID || Amqp10TypeCode.isBinary(code);
+                Amqp10TypeCode.isString(code) || Amqp10TypeCode.isUlong(code) || code == Amqp10TypeCode.UUID
+                        || Amqp10TypeCode.isBinary(code);
             case MessageSectionCode.USER_ID -> Amqp10TypeCode.isBinary(code);
             case MessageSectionCode.CONTENT_TYPE, MessageSectionCode.CONTENT_ENCODING -> Amqp10TypeCode.isSymbol(code);
-            case MessageSectionCode.ABSOLUTE_EXPIRY_TIME, MessageSectionCode.CREATION_TIME -> code == Amqp10TypeCode.TIMESTAMP;
+            case MessageSectionCode.ABSOLUTE_EXPIRY_TIME, MessageSectionCode.CREATION_TIME ->
+                code == Amqp10TypeCode.TIMESTAMP;
             case MessageSectionCode.GROUP_SEQUENCE -> Amqp10TypeCode.isUint(code);
             default -> Amqp10TypeCode.isString(code);
         };

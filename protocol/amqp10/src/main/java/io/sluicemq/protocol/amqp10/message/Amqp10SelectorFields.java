@@ -129,7 +129,8 @@ final class Amqp10SelectorFields {
         return switch (code) {
             case Amqp10TypeCode.BYTE -> bytes[at + 1];
             case Amqp10TypeCode.UBYTE, Amqp10TypeCode.SHORT -> (short) EncodedValueReader.integer(bytes, at);
-            case Amqp10TypeCode.USHORT, Amqp10TypeCode.INT, Amqp10TypeCode.SMALL_INT -> (int) EncodedValueReader.integer(bytes, at);
+            case Amqp10TypeCode.USHORT, Amqp10TypeCode.INT, Amqp10TypeCode.SMALL_INT ->
+                (int) EncodedValueReader.integer(bytes, at);
             case Amqp10TypeCode.ULONG -> unsignedLong(EncodedValueReader.integer(bytes, at));
             case Amqp10TypeCode.UINT_0,
                     Amqp10TypeCode.SMALL_UINT,

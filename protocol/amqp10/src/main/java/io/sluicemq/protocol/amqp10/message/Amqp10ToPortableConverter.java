@@ -48,7 +48,8 @@ final class Amqp10ToPortableConverter {
                     boolean present = EncodedValueReader.field(header, value, MessageSectionCode.PRIORITY) >= 0;
                     priority = present ? message.priority() : null;
                 }
-                case MessageSectionCode.MESSAGE_ANNOTATIONS -> annotations = Amqp10ValueDecoder.decodeMap(header, value);
+                case MessageSectionCode.MESSAGE_ANNOTATIONS ->
+                    annotations = Amqp10ValueDecoder.decodeMap(header, value);
                 case MessageSectionCode.PROPERTIES -> readProperties(value);
                 case MessageSectionCode.APPLICATION_PROPERTIES -> headers = Amqp10ValueDecoder.decodeMap(header, value);
                 default -> { /* body sections are stored separately */ }

@@ -147,7 +147,8 @@ final class DeadLetterAnnotations {
             int constructor = EncodedValueReader.firstItem(bytes, array);
             int element = EncodedValueReader.code(bytes, constructor);
             int at = constructor + 1;
-            for (int left = Amqp10TypeCode.isMap(element) ? Math.min(MAX_ENTRIES, EncodedValueReader.items(bytes, array)) : 0;
+            for (int left =
+                    Amqp10TypeCode.isMap(element) ? Math.min(MAX_ENTRIES, EncodedValueReader.items(bytes, array)) : 0;
                     left > 0;
                     left--) {
                 // Array elements have no constructor byte, so pass the offset where it would be.

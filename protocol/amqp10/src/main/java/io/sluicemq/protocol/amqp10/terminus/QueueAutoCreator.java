@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.DeadLetterSettings;
+import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import java.util.HashMap;

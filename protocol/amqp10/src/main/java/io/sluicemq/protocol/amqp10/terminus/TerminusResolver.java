@@ -65,20 +65,21 @@ public final class TerminusResolver {
     private void dynamicTarget(String linkName, Target requested, DestinationKind kind,
             TerminusCallback<ResolvedTarget> callback) {
         LinkKey creator = new LinkKey(linkName, true);
-        dynamicNodes.create(kind, requested.getDynamicNodeProperties(), creator, TerminusCallback.chain(callback, node -> {
-            TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
-            Target response = responseTarget(requested, kind.capability());
-            response.setAddress(node.name());
-            response.setDynamic(true);
-            response.setDynamicNodeProperties(lifetime(node));
-            response.setExpiryPolicy(expiry);
-            response.setTimeout(UnsignedInteger.ZERO);
-            PublishDestination destination = node.isTopic()
-                    ? new PublishDestination(node.name(), null, PublishDestination.UnroutableOutcome.ACCEPTED)
-                    : PublishDestination.queue(node.name());
-            callback.onSuccess(
-                    new ResolvedTarget.Fixed(linkName, response, destination, node.link(creator, expiry)));
-        }));
+        dynamicNodes.create(kind, requested.getDynamicNodeProperties(), creator,
+                TerminusCallback.chain(callback, node -> {
+                    TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
+                    Target response = responseTarget(requested, kind.capability());
+                    response.setAddress(node.name());
+                    response.setDynamic(true);
+                    response.setDynamicNodeProperties(lifetime(node));
+                    response.setExpiryPolicy(expiry);
+                    response.setTimeout(UnsignedInteger.ZERO);
+                    PublishDestination destination = node.isTopic()
+                            ? new PublishDestination(node.name(), null, PublishDestination.UnroutableOutcome.ACCEPTED)
+                            : PublishDestination.queue(node.name());
+                    callback.onSuccess(
+                            new ResolvedTarget.Fixed(linkName, response, destination, node.link(creator, expiry)));
+                }));
     }
 
     /** Targets are never durable: their only state is unsettled deliveries, which are retained in memory. */
@@ -177,42 +178,43 @@ public final class TerminusResolver {
             String linkName, Source requested, DestinationKind kind, SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
         LinkKey creator = new LinkKey(linkName, false);
-        dynamicNodes.create(kind, requested.getDynamicNodeProperties(), creator, TerminusCallback.chain(callback, node -> {
-            Source named = requested.copy();
-            TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
-            named.setAddress(node.name());
-            named.setDurable(TerminusDurability.NONE);
-            named.setExpiryPolicy(expiry);
-            named.setTimeout(UnsignedInteger.ZERO);
-            TemporaryDestination.LinkRef link = node.link(creator, expiry);
-            if (!node.isTopic()) {
-                callback.onSuccess(dynamic(queueNode(linkName, named, kind, node.name(), filters), link));
-                return;
-            }
-            subscriptions.toTopic(
-                    linkName, named, kind, new LinkAddress.Topic(node.name(), true), filters,
-                    new TerminusCallback<>() {
-                        @Override
-                        public void onSuccess(ResolvedSource subscription) {
-                            callback.onSuccess(dynamic(subscription, link));
-                        }
-
-                        @Override
-                        public void onFailure(Amqp10Error error) {
-                            dynamicNodes.onLinkEnded(link, LinkEndCause.CLOSED, new TerminusCallback<>() {
+        dynamicNodes.create(kind, requested.getDynamicNodeProperties(), creator,
+                TerminusCallback.chain(callback, node -> {
+                    Source named = requested.copy();
+                    TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
+                    named.setAddress(node.name());
+                    named.setDurable(TerminusDurability.NONE);
+                    named.setExpiryPolicy(expiry);
+                    named.setTimeout(UnsignedInteger.ZERO);
+                    TemporaryDestination.LinkRef link = node.link(creator, expiry);
+                    if (!node.isTopic()) {
+                        callback.onSuccess(dynamic(queueNode(linkName, named, kind, node.name(), filters), link));
+                        return;
+                    }
+                    subscriptions.toTopic(
+                            linkName, named, kind, new LinkAddress.Topic(node.name(), true), filters,
+                            new TerminusCallback<>() {
                                 @Override
-                                public void onSuccess(Void result) {
-                                    callback.onFailure(error);
+                                public void onSuccess(ResolvedSource subscription) {
+                                    callback.onSuccess(dynamic(subscription, link));
                                 }
 
                                 @Override
-                                public void onFailure(Amqp10Error second) {
-                                    callback.onFailure(error);
+                                public void onFailure(Amqp10Error error) {
+                                    dynamicNodes.onLinkEnded(link, LinkEndCause.CLOSED, new TerminusCallback<>() {
+                                        @Override
+                                        public void onSuccess(Void result) {
+                                            callback.onFailure(error);
+                                        }
+
+                                        @Override
+                                        public void onFailure(Amqp10Error second) {
+                                            callback.onFailure(error);
+                                        }
+                                    });
                                 }
                             });
-                        }
-                    });
-        }));
+                }));
     }
 
     private static ResolvedSource dynamic(ResolvedSource node, TemporaryDestination.LinkRef link) {
@@ -250,7 +252,8 @@ public final class TerminusResolver {
      * again at session end if the link was not closed.
      */
     public void onLinkEnded(ResolvedSource source, LinkEndCause cause, TerminusCallback<Void> callback) {
-        subscriptions.onLinkEnded(source, cause, TerminusCallback.chain(callback, result -> dynamicNodes.onLinkEnded(source.dynamic(), cause, callback)));
+        subscriptions.onLinkEnded(source, cause, TerminusCallback.chain(callback,
+                result -> dynamicNodes.onLinkEnded(source.dynamic(), cause, callback)));
     }
 
     /** Deletes the resources that expire with a producer link. Called at the same points as for a source. */

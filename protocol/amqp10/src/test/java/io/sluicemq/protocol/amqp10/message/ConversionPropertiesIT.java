@@ -173,7 +173,8 @@ final class ConversionPropertiesIT {
     void shouldRoundTripAmqp091Messages(@ForAll("contents") BasicProperties properties, @ForAll byte[] body)
             throws MalformedMessageException {
         Message message = new Message(
-                Amqp091MessageFormat.INSTANCE, "e", "k", List.of(), properties.bytes(), body, true, 0, Message.NO_TTL, null);
+                Amqp091MessageFormat.INSTANCE, "e", "k", List.of(), properties.bytes(), body, true, 0, Message.NO_TTL,
+                null);
 
         Message converted = to10(message);
         ProtonReader.sections(MessageCodecPropertiesIT.sent(converted));

@@ -59,7 +59,8 @@ final class MessageCodecPropertiesIT {
     /** Returns the bytes after the header and delivery-annotations. */
     private static byte[] withoutOwnSections(byte[] encoded) {
         int at = 0;
-        while (at < encoded.length && EncodedValueReader.section(encoded, at) <= MessageSectionCode.DELIVERY_ANNOTATIONS) {
+        while (at < encoded.length
+                && EncodedValueReader.section(encoded, at) <= MessageSectionCode.DELIVERY_ANNOTATIONS) {
             at = EncodedValueReader.end(encoded, EncodedValueReader.end(encoded, at + 1));
         }
         return Arrays.copyOfRange(encoded, at, encoded.length);

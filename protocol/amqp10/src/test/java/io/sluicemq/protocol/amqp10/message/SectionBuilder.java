@@ -97,7 +97,8 @@ final class SectionBuilder {
                         .injectNull(0.3),
                 Arbitraries.integers().between(0, 3))
                 .as((durable, priority, ttl, fields) -> none()
-                        .section(MessageSectionCode.HEADER, Arrays.asList(durable, priority, ttl).subList(0, fields)).bytes());
+                        .section(MessageSectionCode.HEADER, Arrays.asList(durable, priority, ttl).subList(0, fields))
+                        .bytes());
         Arbitrary<byte[]> body = Arbitraries.oneOf(
                 Arbitraries.just(new byte[0]),
                 TypedValueArbitraries.binaries().list().ofMinSize(1).ofMaxSize(3)
