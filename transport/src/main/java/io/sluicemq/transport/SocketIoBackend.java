@@ -7,9 +7,6 @@ import io.netty.channel.epoll.EpollIoHandler;
 import io.netty.channel.epoll.EpollServerSocketChannel;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
-import io.netty.channel.uring.IoUring;
-import io.netty.channel.uring.IoUringIoHandler;
-import io.netty.channel.uring.IoUringServerSocketChannel;
 
 /** The operating system interface used for socket I/O. */
 public enum SocketIoBackend {
@@ -27,22 +24,6 @@ public enum SocketIoBackend {
         @Override
         ServerChannel serverChannel() {
             return new EpollServerSocketChannel();
-        }
-    },
-    IO_URING {
-        @Override
-        public boolean isAvailable() {
-            return IoUring.isAvailable();
-        }
-
-        @Override
-        IoHandlerFactory handlerFactory() {
-            return IoUringIoHandler.newFactory();
-        }
-
-        @Override
-        ServerChannel serverChannel() {
-            return new IoUringServerSocketChannel();
         }
     },
     NIO {

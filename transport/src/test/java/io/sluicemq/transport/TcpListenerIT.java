@@ -512,9 +512,7 @@ class TcpListenerIT {
         for (int i = 0; i < count; i++) {
             ping(connect());
         }
-        // io_uring keeps a buffer for every pending read; the other backends allocate only when data is ready.
-        long bound = kind == SocketIoBackend.IO_URING ? count * 24L * 1024 : 0;
-        await().until(() -> allocator.metric().usedDirectMemory() <= bound);
+        await().until(() -> allocator.metric().usedDirectMemory() <= 0);
     }
 
     // ---- closing
