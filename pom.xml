@@ -32,7 +32,9 @@
 
   <properties>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <maven.compiler.release>25</maven.compiler.release>
+    <!-- The toolchain is exactly JDK 25, so the slower "release" option would add no check. -->
+    <maven.compiler.source>25</maven.compiler.source>
+    <maven.compiler.target>25</maven.compiler.target>
     <!-- A fixed timestamp makes the archives reproducible. -->
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <!-- Test JVMs are short-lived: the optimizing compiler costs more CPU time than it saves. -->
@@ -360,7 +362,6 @@
           <artifactId>maven-compiler-plugin</artifactId>
           <version>3.16.0</version>
           <configuration>
-            <release>${maven.compiler.release}</release>
             <parameters>true</parameters>
             <showWarnings>true</showWarnings>
             <compilerArgs>
@@ -504,6 +505,8 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-toolchains-plugin</artifactId>
         <executions>
+          <!-- This goal is not marked thread-safe, but the root project runs it alone and fills the discovery cache
+               before any module starts. .mvn/jvm.config suppresses the warning. -->
           <execution>
             <!-- Maven prints this id when no JDK matches, so the id serves as the error message. -->
             <id>needs a JDK 25: install one, for example Temurin 25, in a standard location, or set JAVA25_HOME to it</id>

@@ -10,6 +10,10 @@
     <relativePath>../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-security</artifactId>
+  <properties>
+    <!-- Password hashing needs the optimizing compiler. -->
+    <test.jit/>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>

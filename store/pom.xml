@@ -10,6 +10,10 @@
     <relativePath>../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-store</artifactId>
+  <properties>
+    <!-- The recovery campaigns need the optimizing compiler. -->
+    <test.jit/>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>

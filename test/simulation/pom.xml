@@ -10,6 +10,10 @@
   </parent>
   <artifactId>sluicemq-test-simulation</artifactId>
   <description>Deterministic simulation of the broker core and journal.</description>
+  <properties>
+    <!-- Long simulations need the optimizing compiler. -->
+    <test.jit/>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>

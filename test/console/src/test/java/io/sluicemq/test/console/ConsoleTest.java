@@ -695,7 +695,8 @@ class ConsoleTest {
 
     @Test
     void shouldSupportKeyboardNavigation() {
-        browser.eval("document.activeElement.blur()");
+        // Unlike blur(), this also moves the starting point of the tab order to the top of the page.
+        browser.execute("document.body.tabIndex = -1; document.body.focus()");
         browser.type(Keys.TAB);
         assertThat(browser.eval("document.activeElement.textContent").asString()).isEqualTo("Skip to content");
         browser.type(Keys.ENTER);
