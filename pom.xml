@@ -40,6 +40,8 @@
     <!-- Test JVMs are short-lived: the optimizing compiler costs more CPU time than it saves. -->
     <test.jit>-XX:TieredStopAtLevel=1</test.jit>
     <test.module.flags/>
+    <!-- Raised in modules that the rest of the build waits for. -->
+    <integration.forks>1</integration.forks>
     <test.jvm.flags>${test.jit} ${test.module.flags} -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</test.jvm.flags>
     <!-- Set by JaCoCo in the coverage profile. -->
     <coverage.agent/>
@@ -396,6 +398,7 @@
           <artifactId>maven-failsafe-plugin</artifactId>
           <version>3.6.1</version>
           <configuration>
+            <forkCount>${integration.forks}</forkCount>
             <classesDirectory>${project.build.outputDirectory}</classesDirectory>
             <argLine>${test.jvm.flags} @{coverage.agent}</argLine>
             <trimStackTrace>false</trimStackTrace>

@@ -11,6 +11,10 @@
   </parent>
   <artifactId>sluicemq-dist</artifactId>
   <description>The launcher, the archive and the Debian package.</description>
+  <properties>
+    <integration.forks>2</integration.forks>
+    <test.module.flags>-Dtest.fork=${surefire.forkNumber}</test.module.flags>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>

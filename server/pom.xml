@@ -13,6 +13,7 @@
   <properties>
     <!-- Password hashing needs the optimizing compiler. -->
     <test.jit/>
+    <integration.forks>2</integration.forks>
   </properties>
   <dependencies>
     <dependency>

@@ -52,6 +52,8 @@
     </dependency>
   </dependencies>
   <properties>
+    <!-- TLS and bulk transfers need the optimizing compiler. -->
+    <test.jit/>
     <test.module.flags>-Dio.netty.leakDetection.level=paranoid</test.module.flags>
   </properties>
 </project>

@@ -19,7 +19,7 @@ final class TestInstallation {
     private final ScriptRunner.Result prepared;
 
     private TestInstallation() throws IOException, InterruptedException {
-        Path dir = Path.of("target", "installed").toAbsolutePath();
+        Path dir = Path.of("target", "installed-" + System.getProperty("test.fork", "1")).toAbsolutePath();
         if (Files.exists(dir)) {
             delete(dir);
         }

@@ -9,6 +9,7 @@ import io.sluicemq.api.Message;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import net.jqwik.api.Arbitrary;
+import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
@@ -54,6 +55,14 @@ final class MessageCodecPropertiesIT {
         assertThat(header.isDurable()).isEqualTo(message.durable());
         assertThat(header.getPriority() & 0xFF).isEqualTo(message.priority());
         assertThat(header.isFirstAcquirer()).isTrue();
+    }
+
+    /** The generator omits this case because the reference decoder rejects it. */
+    @Example
+    void shouldPreserveNestedDescribedValues() throws MalformedMessageException {
+        byte[] encoded = {0, 0x53, 0x77, 0, 0x53, 1, 0, 0x53, 2, 0x40};
+
+        assertThat(withoutOwnSections(sent(read(encoded)))).isEqualTo(encoded);
     }
 
     /** Returns the bytes after the header and delivery-annotations. */

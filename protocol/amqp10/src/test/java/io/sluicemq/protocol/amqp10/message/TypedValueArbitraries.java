@@ -75,9 +75,10 @@ final class TypedValueArbitraries {
             Arbitrary<Object> inner = Arbitraries.lazy(() -> any(depth - 1));
             kinds.add(inner.list().ofMaxSize(4).map(list -> list));
             kinds.add(map(Arbitraries.lazy(() -> any(depth - 1))).map(map -> map));
-            // Avoid standard descriptors, which the reference decoder would interpret.
+            // The reference decoder interprets standard descriptors and rejects directly nested described values.
             kinds.add(Combinators.combine(
-                    Arbitraries.longs().between(1L << 40, 1L << 50).map(UnsignedLong::new), inner)
+                    Arbitraries.longs().between(1L << 40, 1L << 50).map(UnsignedLong::new),
+                    inner.filter(value -> !(value instanceof Described)))
                     .as(Described::new));
             kinds.add(texts().list().ofMaxSize(4).map(Array::new));
             kinds.add(Arbitraries.longs().list().ofMaxSize(4).map(Array::new));
