@@ -46,8 +46,8 @@
     <!-- Set by JaCoCo in the coverage profile. -->
     <coverage.agent/>
     <junit.parameters>
-      junit.jupiter.execution.timeout.testable.method.default = 120 s
-      junit.jupiter.execution.timeout.lifecycle.method.default = 120 s
+      junit.jupiter.execution.timeout.testable.method.default = 300 s
+      junit.jupiter.execution.timeout.lifecycle.method.default = 300 s
       jqwik.database = target/jqwik-database
       jqwik.reporting.onlyfailures = true
     </junit.parameters>

@@ -18,6 +18,14 @@
   </properties>
   <dependencies>
     <dependency>
+      <!-- Only orders the build: the browser runs last, on the core that the interoperability tests leave idle. -->
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-test-crash</artifactId>
+      <version>${project.version}</version>
+      <type>pom</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-server</artifactId>
       <version>${project.version}</version>

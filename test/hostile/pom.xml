@@ -10,6 +10,10 @@
   </parent>
   <artifactId>sluicemq-test-hostile</artifactId>
   <description>Tests and fuzzers that send malformed and malicious input over sockets.</description>
+  <properties>
+    <!-- Checking 100 MiB messages needs the optimizing compiler. -->
+    <test.jit/>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>

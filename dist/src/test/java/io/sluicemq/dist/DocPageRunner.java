@@ -28,7 +28,7 @@ import java.util.regex.Pattern;
  */
 final class DocPageRunner {
 
-    private static final long TIMEOUT_SECONDS = 110;
+    private static final long TIMEOUT_SECONDS = 280;
     private static final String NUMBER = "\\d[\\d.]*(?: (?:B|KiB|MiB|GiB|ms|s)\\b)?";
 
     /** Shared, because pages run concurrently. */

@@ -87,7 +87,7 @@ class LargeMessageCrashTest {
                     client.abortAfter(random.nextInt(30_000_000));
                 }
                 channel.basicPublish("", QUEUE, ConfirmingProducer.properties(true), VerifiableBody.of(number, BYTES));
-                if (number == MESSAGES / 2) {
+                if (number >= MESSAGES / 2) { // the publish at the midpoint may have been aborted
                     halfway.countDown();
                 }
                 channel.waitForConfirmsOrDie(30_000);

@@ -32,7 +32,8 @@ final class ProtonClient {
     static ConnectionOptions options(InteropFixture lab) {
         return new ConnectionOptions().user(lab.broker().user()).password(lab.broker().password())
                 .openTimeout(TIMEOUT_MILLIS)
-                .requestTimeout(TIMEOUT_MILLIS).sendTimeout(TIMEOUT_MILLIS).drainTimeout(TIMEOUT_MILLIS)
+                // No request timeout: the client's timer closes the transaction coordinator even after a success.
+                .sendTimeout(TIMEOUT_MILLIS).drainTimeout(TIMEOUT_MILLIS)
                 .closeTimeout(TIMEOUT_MILLIS);
     }
 

@@ -88,7 +88,9 @@ class FlowControlRegressionTest {
                 producer.shouldResume(Duration.ofSeconds(5));
             }
 
-            Path filler = Files.write(disk.resolve("filler"), new byte[18 << 20]);
+            // Leaves half of the free-space limit, however much the producers have written by now.
+            int fillerBytes = (int) Files.getFileStore(disk).getUsableSpace() - (4 << 20);
+            Path filler = Files.write(disk.resolve("filler"), new byte[fillerBytes]);
 
             for (BlockedProducer producer : producers) {
                 assertThat(producer.notifications.poll(5, TimeUnit.SECONDS)).as("%s is notified", producer.mode)
