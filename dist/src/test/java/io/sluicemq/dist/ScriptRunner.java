@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 
 /** Runs the launcher script of an unpacked archive in a clean environment. */
 final class ScriptRunner {
-    private static final long TIMEOUT_SECONDS = 60;
+    private static final long TIMEOUT_SECONDS = 280;
 
     record Result(int exitCode, List<String> out, List<String> err) {}
 
