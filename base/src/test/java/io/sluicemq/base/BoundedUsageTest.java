@@ -27,7 +27,7 @@ class BoundedUsageTest {
         assertThat(usage.usedBytes()).isEqualTo(100);
         assertThat(usage.release(100, 0)).isFalse();
         assertThat(usage.tryAcquire(1, 2)).isEqualTo(AcquireResult.REJECTED);
-        assertThat(usage.usedBytes()).as("a part of what was refused").isZero();
+        assertThat(usage.usedBytes()).as("bytes used by a rejected request").isZero();
         assertThat(usage.tryAcquire(1, 1)).isEqualTo(AcquireResult.ACQUIRED);
         assertThat(usage.peakBytes()).isEqualTo(100);
     }
@@ -47,7 +47,7 @@ class BoundedUsageTest {
     void shouldRequestOnlyOneWakeupAtATime() {
         usage.setLimits(100, BoundedUsage.UNLIMITED);
         usage.tryAcquire(100, 3);
-        assertThat(usage.release(10, 1)).as("nobody waits").isFalse();
+        assertThat(usage.release(10, 1)).as("no waiters").isFalse();
         usage.setHasWaiters(true);
         assertThat(usage.release(10, 1)).isTrue();
         assertThat(usage.release(10, 1)).isFalse();
@@ -61,7 +61,7 @@ class BoundedUsageTest {
         usage.setLimits(100, 0);
         usage.setHasWaiters(true);
         assertThat(usage.tryAcquireIgnoringWaiters(10, 1)).isEqualTo(AcquireResult.REJECTED_NOTIFY);
-        assertThat(usage.tryAcquireIgnoringWaiters(10, 1)).as("told already").isEqualTo(AcquireResult.REJECTED);
+        assertThat(usage.tryAcquireIgnoringWaiters(10, 1)).as("already notified").isEqualTo(AcquireResult.REJECTED);
         assertThat(usage.usedBytes()).isZero();
     }
 

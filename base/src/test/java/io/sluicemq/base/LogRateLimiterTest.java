@@ -15,7 +15,7 @@ class LogRateLimiterTest {
         assertThat(limit.tryAcquire(start)).isEqualTo(1);
         assertThat(limit.tryAcquire(start + 1)).isZero();
         assertThat(limit.tryAcquire(start + 99)).isZero();
-        assertThat(limit.tryAcquire(start + 100)).as("with the two that were not logged").isEqualTo(3);
+        assertThat(limit.tryAcquire(start + 100)).as("includes the two suppressed lines").isEqualTo(3);
         assertThat(limit.tryAcquire(start + 199)).isZero();
         assertThat(limit.tryAcquire(start + 200)).isEqualTo(2);
     }
@@ -28,7 +28,7 @@ class LogRateLimiterTest {
         assertThat(limit.tryAcquire(1)).isEqualTo(1);
         assertThat(limit.tryAcquire(2)).isZero();
         assertThat(limit.tryAcquire(99)).isZero();
-        assertThat(limit.tryAcquire(100)).as("with the two that were not logged").isEqualTo(3);
+        assertThat(limit.tryAcquire(100)).as("includes the two suppressed lines").isEqualTo(3);
         assertThat(limit.tryAcquire(100)).isEqualTo(1);
     }
 }

@@ -150,7 +150,7 @@ class HashedPasswordTest {
         succeed(UserAccountsSnapshot.of(List.of(), secret()));
         assertThat(ann.canAccess("shop")).isFalse();
         succeed(UserAccountsSnapshot.of(List.of(ann("pencil", UserAccess.ALL)), secret()));
-        assertThat(ann.canAccess("/")).as("somebody else of that name").isFalse();
+        assertThat(ann.canAccess("/")).as("another user with the same name").isFalse();
     }
 
     private void succeed(UserAccountsSnapshot next) {

@@ -54,7 +54,7 @@ class SelectorCompilerTest {
     private static InvalidSelectorException refused(String text) {
         InvalidSelectorException refused =
                 catchThrowableOfType(InvalidSelectorException.class, () -> SelectorCompiler.parse(text));
-        assertThat(refused).as("what is said of %s", text).isNotNull();
+        assertThat(refused).as("the error for %s", text).isNotNull();
         return refused;
     }
 

@@ -195,7 +195,7 @@ class LargeQueueListingIT {
             assertThat(flow.path("rest").path("messages").asInt()).isZero();
         }
         assertThat(SCANNED.get() - before).isEqualTo(QUEUES + 5);
-        assertThat(MAX_BATCH.get()).as("of one call").isLessThanOrEqualTo(4096);
+        assertThat(MAX_BATCH.get()).as("largest batch per call").isLessThanOrEqualTo(4096);
         assertThat(get("/api/why", Map.of()).path("addresses")).isEmpty();
     }
 }

@@ -98,12 +98,12 @@ class TlsFilesIT {
 
             certificates.add("renewed", "CN=renewed", "ca", "-ext", "san=ip:127.0.0.1");
             Files.copy(certificates.certificate("renewed"), certificate, StandardCopyOption.REPLACE_EXISTING);
-            assertThatThrownBy(broker::reload).as("they don't fit together")
+            assertThatThrownBy(broker::reload).as("key and certificate do not match")
                     .isInstanceOf(ConfigException.class).hasMessageContaining("http.tls.key is");
             Files.copy(certificates.key("renewed"), key, StandardCopyOption.REPLACE_EXISTING);
             assertThat(broker.reload()).isEqualTo(new ReloadResult(config, List.of("http.tls"), List.of()));
             assertThat(peer(broker, "TLSv1.2")).isEqualTo("CN=renewed");
-            assertThat(broker.reload().applied()).as("nothing is new").isEmpty();
+            assertThat(broker.reload().applied()).as("nothing changed").isEmpty();
 
             Files.writeString(config, Files.readString(config) + "    min-version: '1.3'\n");
             assertThat(broker.reload()).isEqualTo(new ReloadResult(config, List.of("http.tls"), List.of()));

@@ -103,12 +103,12 @@ class CompactionCrashIT {
         }
         assertThat(coverage.moves).as("moves").isPositive();
         assertThat(coverage.full).as("full disks").isPositive();
-        assertThat(coverage.resumed).as("disks with room again").isPositive();
+        assertThat(coverage.resumed).as("disks with space freed").isPositive();
         assertThat(coverage.deleted).as("deleted segments").isPositive();
         assertThat(coverage.cut).as("torn tails").isPositive();
         assertThat(coverage.checkpoints).as("checkpoints").isPositive();
-        assertThat(coverage.failedCheckpoints).as("checkpoints without room").isPositive();
-        assertThat(coverage.failures).as("failed logs").isPositive();
+        assertThat(coverage.failedCheckpoints).as("checkpoints on a full disk").isPositive();
+        assertThat(coverage.failures).as("failed journals").isPositive();
     }
 
     private void run(long seed, SyncMode mode, List<Loss> losses) throws IOException {

@@ -181,7 +181,7 @@ class JournalDiskFullIT {
                 channel.write(chunk.clear(), at);
             }
         } catch (IOException e) {
-            assertThat(bytes).as("bytes to be written, and the disk was full").isEqualTo(Long.MAX_VALUE);
+            assertThat(bytes).as("bytes requested when the disk filled").isEqualTo(Long.MAX_VALUE);
         }
     }
 

@@ -102,7 +102,7 @@ class JournalRecoveryIT {
             java.util.Arrays.fill(torn, cut, torn.length, (byte) 0);
             SimulatedJournal journal = open(torn);
             int whole = intactBefore(cut);
-            assertThat(journal.recovered.records).as("cut at %s", cut).isEqualTo(written.subList(0, whole));
+            assertThat(journal.recovered.records).as("truncated at %s", cut).isEqualTo(written.subList(0, whole));
             long expectedEnd = whole == 0
                     ? SegmentHeader.BYTES
                     : written.get(whole - 1).position()
@@ -118,7 +118,8 @@ class JournalRecoveryIT {
             SimulatedDisk copy = new SimulatedDisk();
             copy.put(name, java.util.Arrays.copyOf(good, cut));
             SimulatedJournal journal = new SimulatedJournal(copy, OPTIONS);
-            assertThat(journal.recovered.records).as("cut at %s", cut).isEqualTo(written.subList(0, intactBefore(cut)));
+            assertThat(journal.recovered.records)
+                    .as("truncated at %s", cut).isEqualTo(written.subList(0, intactBefore(cut)));
             journal.journal.start(null);
             journal.run();
             journal.appendWithRetry(9, "after");

@@ -129,7 +129,7 @@ class NettyConnectionTest {
 
         loop.run(() -> {
             wire.resumeReading();
-            assertThat(frames).as("not from within the session's call").isEmpty();
+            assertThat(frames).as("no reentrant call into the session").isEmpty();
         });
         assertThat(channel.config().isAutoRead()).isFalse();
         loop.runAll();

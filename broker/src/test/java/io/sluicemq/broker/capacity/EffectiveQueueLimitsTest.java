@@ -35,11 +35,11 @@ class EffectiveQueueLimitsTest {
                 .isEqualTo(new AddressLimits(1000, NONE, AddressFullPolicy.RING, 80, NONE, NONE, false));
         assertThat(after(
                 () -> limits.configured(new AddressLimits(700, 5, AddressFullPolicy.RING, 80, NONE, NONE, false))))
-                .as("the lower of both")
+                .as("the lower limit applies")
                 .isEqualTo(new AddressLimits(700, 5, AddressFullPolicy.RING, 80, NONE, NONE, false));
         assertThat(after(
                 () -> limits.configured(new AddressLimits(700, 5, AddressFullPolicy.PAGE, 80, NONE, NONE, false))))
-                .as("limits of memory are another thing")
+                .as("memory limits are separate")
                 .isEqualTo(new AddressLimits(1000, NONE, AddressFullPolicy.RING, 80, NONE, NONE, false));
         assertThat(after(() -> limits.rule(null)).policy()).isEqualTo(AddressFullPolicy.PAGE);
     }

@@ -254,7 +254,7 @@ class AuthorizationTest {
         RecordingCallback<QueueStatus> answer = client.asks(reply -> client.client.declareQueue(
                 new QueueSpec("", false, true, false, Map.of()), reply));
         String name = answer.result().name();
-        assertThat(publish("", name)).as("nobody can guess its name").isOne();
+        assertThat(publish("", name)).as("the queue name is unguessable").isOne();
         client.consumes(name, 1);
         may(Set.of(), Set.of(), Set.of("amq.fanout"));
         bind("amq.fanout", name, "").result();

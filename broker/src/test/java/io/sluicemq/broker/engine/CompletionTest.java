@@ -112,7 +112,7 @@ class CompletionTest {
             }
             for (int j = 0; j <= i; j++) {
                 assertThat(broker.log().durable() >= ends[j] || !answers.get(j).done)
-                        .as("answered before it was durable")
+                        .as("completed before it was durable")
                         .isTrue();
             }
         }

@@ -118,7 +118,7 @@ class ConsumerFilterTest {
         TestConsumer consumer = consumer(taker, spec("q", filter, false), true);
         limit(consumer, Long.MAX_VALUE);
         assertThat(consumer.texts()).isEqualTo(every(1000, 999, 0, 10_000));
-        assertThat(filter.looks).as("each was looked at once").isEqualTo(10_000);
+        assertThat(filter.looks).as("one evaluation per message").isEqualTo(10_000);
         assertThat(broker.messageBytes()).isLessThan(950 << 10);
         assertThat(producer.depth("q")).isEqualTo(9_990);
 
@@ -158,7 +158,7 @@ class ConsumerFilterTest {
             assertThat(consumer.deliveries).hasSize(i);
         }
         assertThat(consumer.texts()).isEqualTo(every(20, 3, 0, 6000));
-        assertThat(filter.looks).as("little was looked at again").isLessThan(12_000);
+        assertThat(filter.looks).as("few messages are re-evaluated").isLessThan(12_000);
     }
 
     @Test
@@ -199,7 +199,7 @@ class ConsumerFilterTest {
         // m950, m1950, ... are at odd places.
         assertThat(second.texts()).containsExactlyInAnyOrderElementsOf(every(1000, 950, 0, 8000));
         assertThat(second.deliveries).allMatch(Delivery::redelivered);
-        assertThat(other.looks - looks).as("only what came back was looked at").isLessThan(200);
+        assertThat(other.looks - looks).as("only requeued messages are evaluated").isLessThan(200);
         taker.<Void>asks(reply -> consumer.port.cancel(reply));
         List<Delivery> held = new ArrayList<>(consumer.deliveries);
         for (int i = 0; i < 80; i += 2) {

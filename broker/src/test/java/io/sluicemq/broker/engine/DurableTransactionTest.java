@@ -143,7 +143,7 @@ class DurableTransactionTest {
 
         @Override
         public void settle(Outcome outcome, Completion completion) {
-            throw new AssertionError("by a record of its own, and not by the transaction's");
+            throw new AssertionError("journaled outside the transaction record");
         }
     }
 

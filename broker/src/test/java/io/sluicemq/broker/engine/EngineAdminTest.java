@@ -60,7 +60,7 @@ class EngineAdminTest {
 
     private <T> T settled(CompletableFuture<T> future) {
         broker.settle();
-        assertThat(future).as("an answer").isDone();
+        assertThat(future).as("a response").isDone();
         return future.join();
     }
 
@@ -91,7 +91,7 @@ class EngineAdminTest {
         declare("q", Map.of());
         assertThat(settled(operations.publish(ANN, "/", to("q", "a")))).isEqualTo(1);
 
-        assertThat(broker.counters().connections()).as("the test's own").isEqualTo(1);
+        assertThat(broker.counters().connections()).as("the test's connection").isEqualTo(1);
         assertThat(settled(operations.connections())).hasSize(1);
         assertThat(look("q").readyMessages()).isEqualTo(1);
         assertThat(look("q").rates().in()).isEqualTo(1);
@@ -117,7 +117,7 @@ class EngineAdminTest {
         }
         assertThat(look("q").rates().inRate()).isEqualTo(2.0);
         broker.loops.advance(5_000_000_000L);
-        assertThat(look("q").rates().inRate()).as("what is over counts no more").isEqualTo(0.0);
+        assertThat(look("q").rates().inRate()).as("past traffic no longer counts").isEqualTo(0.0);
     }
 
     @Test
@@ -249,7 +249,7 @@ class EngineAdminTest {
 
         assertThat(browsed("from")).containsExactly("a");
         assertThat(browsed("held")).containsExactly("first");
-        assertThat(broker.counters().droppedUnconfirmed()).as("messages of clients that have gone").isZero();
+        assertThat(broker.counters().droppedUnconfirmed()).as("messages of disconnected clients").isZero();
         assertThat(broker.counters().parkedMessages()).isZero();
     }
 

@@ -117,7 +117,7 @@ class FilterScheduleIT {
                 broker.settle();
             }
             assertThat(ready).as("seed %s: ready at the end", seed).isEmpty();
-            assertThat(gone).as("seed %s: taken in the end", seed).hasSize(published);
+            assertThat(gone).as("seed %s: total consumed", seed).hasSize(published);
             BrokerCounters counters = broker.counters();
             assertThat(counters.readyMessages()).isZero();
             assertThat(counters.unsettledMessages()).isZero();
@@ -153,11 +153,11 @@ class FilterScheduleIT {
             consumer.onDelivery = (to, delivery) -> {
                 to.port.written(delivery.windowBytes());
                 int number = number(delivery);
-                assertThat(taking[0].wants(number)).as("seed %s: wants %s", seed, number).isTrue();
-                assertThat(to.deliveries.size()).as("seed %s: its limit", seed).isLessThanOrEqualTo((int) Math.min(
+                assertThat(taking[0].wants(number)).as("seed %s: filter matches %s", seed, number).isTrue();
+                assertThat(to.deliveries.size()).as("seed %s: credit limit", seed).isLessThanOrEqualTo((int) Math.min(
                         Integer.MAX_VALUE, taking[0].limit));
                 if (browses) {
-                    assertThat(seen.add(number)).as("seed %s: %s was shown before", seed, number).isTrue();
+                    assertThat(seen.add(number)).as("seed %s: %s was browsed twice", seed, number).isTrue();
                 } else {
                     assertThat(gone).as("seed %s", seed).doesNotContain(number);
                     assertThat(ready.remove(number)).as("seed %s: %s was ready", seed, number).isTrue();
@@ -237,7 +237,7 @@ class FilterScheduleIT {
             TestConsumer browser = taking.consumer;
             browser.client.<Void>asks(reply -> browser.port.drain(reply)).result();
             assertThat(browser.deliveries.stream().map(Run::number).toList())
-                    .as("seed %s: what is shown", seed)
+                    .as("seed %s: browsed messages", seed)
                     .containsExactlyInAnyOrderElementsOf(ready.stream().filter(taking::wants).toList());
             consumers.remove(taking);
             browser.client.<Void>asks(reply -> browser.port.cancel(reply)).result();
@@ -271,7 +271,7 @@ class FilterScheduleIT {
             for (Taking taking : consumers) {
                 if (!taking.browses && taking.consumer.deliveries.size() < taking.limit) {
                     assertThat(ready.stream().filter(taking::wants).toList())
-                            .as("seed %s: for a consumer with credit that wants %s", seed,
+                            .as("seed %s: undelivered despite credit, filter %s", seed,
                                     taking.filter == null ? "all" : taking.filter.text())
                             .isEmpty();
                 }

@@ -59,7 +59,7 @@ class FilteredRoutingTest {
         assertThat(client.publishes(message("amq.fanout", "", "a1"))).isEqualTo(2);
         assertThat(client.publishes(persistent("amq.fanout", "", "b1"))).isEqualTo(2);
         assertThat(client.publishes(persistent("amq.fanout", "", "c1"))).isEqualTo(1);
-        assertThat(client.publishes(message("", "a", "b2"))).as("a route that a filter empties").isZero();
+        assertThat(client.publishes(message("", "a", "b2"))).as("the filter excludes every queue").isZero();
         assertThat(client.publishesConfirmed(persistent("", "a", "b2")).done).isTrue();
         assertThat(client.publishes(message("", "a", "a2"))).isEqualTo(1);
         assertThat(client.depth("a")).isEqualTo(2);

@@ -513,7 +513,7 @@ class FlowScheduleIT {
             long ticketsParked = 0;
             for (CapacityAccount account : accounts) {
                 List<CapacityRequest> tickets = on(account, () -> account.gate().tickets());
-                assertThat(account.hasWaiters()).as("waited: %s", account).isEqualTo(!tickets.isEmpty());
+                assertThat(account.hasWaiters()).as("waiter flag of %s", account).isEqualTo(!tickets.isEmpty());
                 if (tickets.isEmpty()) {
                     continue;
                 }
@@ -548,7 +548,7 @@ class FlowScheduleIT {
             }
             for (CapacityAccount account : accounts) {
                 if (account.hasWaiters()) {
-                    assertThat(account.creditHolders()).as("lines that hold room in %s", account).isZero();
+                    assertThat(account.creditHolders()).as("credit holders of %s", account).isZero();
                 }
             }
         }
@@ -606,7 +606,7 @@ class FlowScheduleIT {
                     }
                 }
             }
-            throw new AssertionError("it is never drained");
+            throw new AssertionError("the queues never drain");
         }
 
         private void checkAllZero() {
@@ -619,8 +619,8 @@ class FlowScheduleIT {
             for (CapacityAccount account : accounts) {
                 assertThat(account.usedBytes()).as("bytes left in %s", account).isZero();
                 assertThat(account.usedMessages()).as("messages left in %s", account).isZero();
-                assertThat(account.hasWaiters()).as("somebody waits for %s", account).isFalse();
-                assertThat(account.creditHolders()).as("lines that hold room in %s", account).isZero();
+                assertThat(account.hasWaiters()).as("waiters on %s", account).isFalse();
+                assertThat(account.creditHolders()).as("credit holders of %s", account).isZero();
             }
         }
     }

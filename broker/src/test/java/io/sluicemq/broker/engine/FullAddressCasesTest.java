@@ -121,7 +121,7 @@ class FullAddressCasesTest {
         for (CapacityAccount account : accounts) {
             assertThat(account.usedMessages()).as("messages of %s", account).isZero();
             assertThat(account.usedBytes()).as("bytes of %s", account).isZero();
-            assertThat(account.hasWaiters()).as("waited: %s", account).isFalse();
+            assertThat(account.hasWaiters()).as("waiter flag of %s", account).isFalse();
         }
         assertThat(broker.counters().parkedMessages()).isZero();
         assertThat(broker.counters().parkedBytes()).isZero();
@@ -170,7 +170,7 @@ class FullAddressCasesTest {
         RecordingCallback<Void> next = publish(second, "q", "next");
         assertThat(next.done).isFalse();
         first.<Long>asks(reply -> first.client.deleteQueue("q", false, false, reply)).result();
-        assertThat(next.done).as("as of a queue that is gone").isTrue();
+        assertThat(next.done).as("completes as for a deleted queue").isTrue();
     }
 
     @Test
@@ -253,7 +253,7 @@ class FullAddressCasesTest {
         limit(new Rule("q", 1000L, null, AddressFullPolicy.RING, null, null, null, null));
         publish(first, "q", "small");
         publish(first, "q", "x".repeat(1000));
-        assertThat(taken("q")).as("the ring drops what never fits, and nothing for it")
+        assertThat(taken("q")).as("the ring drops an oversized message without evicting others")
                 .containsExactly("small");
     }
 
@@ -339,7 +339,7 @@ class FullAddressCasesTest {
         Delivery one = first.gets("a");
         Delivery two = first.gets("a");
         fanout(first);
-        assertThat(host().exchangeAccount("amq.fanout").usedMessages()).as("a newest that was dropped").isEqualTo(2);
+        assertThat(host().exchangeAccount("amq.fanout").usedMessages()).as("after dropping the newest").isEqualTo(2);
         accept(one);
         accept(two);
     }
@@ -573,7 +573,7 @@ class FullAddressCasesTest {
         publish(first, "q", "dies");
         publish(first, "q", "lives");
         first.settles(first.gets("q"), Outcome.REJECTED);
-        assertThat(account("q").usedMessages()).as("a letter counts where it died").isEqualTo(2);
+        assertThat(account("q").usedMessages()).as("charged to the source queue").isEqualTo(2);
         Delivery lives = first.gets("q");
         assertThat(TestBroker.text(lives)).isEqualTo("lives");
         accept(lives);

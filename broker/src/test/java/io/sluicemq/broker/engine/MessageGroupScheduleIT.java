@@ -128,7 +128,7 @@ class MessageGroupScheduleIT {
                 if (group != null) {
                     int number = Integer.parseInt(text.substring(1));
                     assertThat(group.headMap(number).values())
-                            .as("seed %s: those before %s", seed, text)
+                            .as("seed %s: holders of messages before %s", seed, text)
                             .allMatch(holder -> holder == to);
                     group.put(number, to);
                 }

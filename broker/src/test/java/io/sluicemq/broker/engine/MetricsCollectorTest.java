@@ -57,7 +57,7 @@ class MetricsCollectorTest {
 
         assertThat(turns).isGreaterThanOrEqualTo(5);
         assertThat(measures.join().queues()).hasSize(queues);
-        assertThat(measures.join().addresses()).as("none has a limit").isEmpty();
+        assertThat(measures.join().addresses()).as("no address has a limit").isEmpty();
     }
 
     @Test

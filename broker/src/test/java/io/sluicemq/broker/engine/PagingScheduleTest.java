@@ -175,7 +175,8 @@ class PagingScheduleTest {
             }
             Entry expected = ready.pollFirst();
             assertThat(TestBroker.text(delivery)).isEqualTo("m" + expected.number);
-            assertThat(delivery.deliveryCount()).as("of m%s", expected.number).isEqualTo(expected.failures);
+            assertThat(delivery.deliveryCount())
+                    .as("delivery count of m%s", expected.number).isEqualTo(expected.failures);
             assertThat(delivery.redelivered() || !expected.delivered).as("m%s", expected.number).isTrue();
             assertThat(delivery.remaining()).isEqualTo(ready.size());
             expected.delivered = true;

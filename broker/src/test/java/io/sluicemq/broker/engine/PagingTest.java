@@ -456,7 +456,7 @@ class PagingTest {
         for (int i = 0; i < 300; i++) {
             Delivery delivery = taker.gets("q");
             assertThat(TestBroker.text(delivery)).isEqualTo("m" + i);
-            assertThat(delivery.deliveryCount()).as("of %s", i).isEqualTo(i < 100 ? 1 : 0);
+            assertThat(delivery.deliveryCount()).as("delivery count of %s", i).isEqualTo(i < 100 ? 1 : 0);
             if (i < 100) {
                 assertThat(delivery.redelivered()).isTrue();
             }

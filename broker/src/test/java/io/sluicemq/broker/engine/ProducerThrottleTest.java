@@ -37,7 +37,7 @@ class ProducerThrottleTest {
 
         @Override
         public void onRejected(BrokerError error) {
-            throw new AssertionError("a publish was refused: " + error);
+            throw new AssertionError("a publish was rejected: " + error);
         }
     };
 
@@ -98,7 +98,7 @@ class ProducerThrottleTest {
         assertThat(calls).containsExactly(true, false, true);
         pass(20 + 150);
         publish("", "q", 1);
-        assertThat(calls).as("the second rest is twice as long").containsExactly(true, false, true, false);
+        assertThat(calls).as("the second pause is twice as long").containsExactly(true, false, true, false);
         pass(100);
         publish("", "q", 1);
         assertThat(calls).containsExactly(true, false, true, false, true);
@@ -113,7 +113,7 @@ class ProducerThrottleTest {
         pass(20);
         publish("", "q", 3000);
         pass(100);
-        assertThat(calls).as("5,600 are left, 300 went in 120 ms: another 2.2 s").containsExactly(true, false);
+        assertThat(calls).as("5,600 remain at 300 per 120 ms: another 2.2 s").containsExactly(true, false);
     }
 
     @Test

@@ -92,13 +92,13 @@ class QueueDeclarationTest {
         broker = broker.crashAndReopen();
         anns = broker.connect(1, user("ann", 2));
         client = broker.connect(0);
-        assertThat(declare(anns, "c").error).as("read from the log").isEqualTo(refusal);
+        assertThat(declare(anns, "c").error).as("recovered from the journal").isEqualTo(refusal);
         client.<Long>asks(reply -> client.client.deleteQueue("a", false, false, reply)).result();
         declare(anns, "c").result();
 
         broker = broker.stopAndReopen();
         anns = broker.connect(1, user("ann", 2));
-        assertThat(declare(anns, "d").error).as("read from a checkpoint").isEqualTo(refusal);
+        assertThat(declare(anns, "d").error).as("recovered from a checkpoint").isEqualTo(refusal);
         assertThat(broker.counters().refusedByUserLimit()).isEqualTo(1);
         assertThat(broker.counters().queues()).isEqualTo(3);
         declare(broker.connect(1, user("ann", 3)), "d").result();

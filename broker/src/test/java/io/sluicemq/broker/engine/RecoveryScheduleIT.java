@@ -235,9 +235,9 @@ class RecoveryScheduleIT {
             for (Copy copy : List.copyOf(copies.values())) {
                 boolean there = found.contains(copy.key());
                 if (copy.accepted != null && copy.accepted.done) {
-                    assertThat(there).as("accepted, and back: %s", copy.key()).isFalse();
+                    assertThat(there).as("recovered after its accept: %s", copy.key()).isFalse();
                 } else if (copy.confirmed.done && copy.accepted == null) {
-                    assertThat(there).as("confirmed, and lost: %s", copy.key()).isTrue();
+                    assertThat(there).as("confirmed but lost: %s", copy.key()).isTrue();
                 }
                 if (there) {
                     copy.accepted = null;
@@ -257,8 +257,8 @@ class RecoveryScheduleIT {
             int priority = Integer.MAX_VALUE;
             for (Delivery delivery : deliveries) {
                 Copy copy = copies.get(host + "/" + queue + "/" + TestBroker.text(delivery));
-                assertThat(copy).as("was never published there").isNotNull();
-                assertThat(found.add(copy.key())).as("twice: %s", copy.key()).isTrue();
+                assertThat(copy).as("never published to this queue").isNotNull();
+                assertThat(found.add(copy.key())).as("duplicate: %s", copy.key()).isTrue();
                 if (queue.equals("priorities")) {
                     assertThat(copy.priority).isLessThanOrEqualTo(priority);
                     if (copy.priority < priority) {
@@ -276,7 +276,8 @@ class RecoveryScheduleIT {
                 if (settled) {
                     assertThat(delivery.redelivered() || !copy.delivered).as("delivered: %s", copy.key()).isTrue();
                     if (queue.equals("limited")) {
-                        assertThat(delivery.deliveryCount()).as("of %s", copy.key()).isEqualTo(copy.failures);
+                        assertThat(delivery.deliveryCount())
+                                .as("delivery count of %s", copy.key()).isEqualTo(copy.failures);
                     }
                 } else {
                     copy.failures = delivery.deliveryCount();

@@ -72,7 +72,7 @@ class SlowConsumerAttributionTest {
 
         at.client.does(() -> consumer.port.limit(3));
         at.periods(2);
-        assertThat(consumer.tooSlow).as("it holds what it had credit for").isNotNull();
+        assertThat(consumer.tooSlow).as("all credit is used by unsettled messages").isNotNull();
     }
 
     @Test
@@ -151,7 +151,7 @@ class SlowConsumerAttributionTest {
         }
         assertThat(at.broker.counters().slowConsumersFound()).isZero();
         at.periods(2);
-        assertThat(at.broker.counters().slowConsumers()).as("they don't move any more").isEqualTo(1);
+        assertThat(at.broker.counters().slowConsumers()).as("consumption has stalled").isEqualTo(1);
     }
 
     @Test
@@ -165,7 +165,7 @@ class SlowConsumerAttributionTest {
         assertThat(active.tooSlow).isNotNull();
         assertThat(waits.tooSlow).isNull();
         at.periods(2);
-        assertThat(waits.tooSlow).as("it is the active one now, for more than a period").isNotNull();
+        assertThat(waits.tooSlow).as("active for more than one period").isNotNull();
     }
 
     @Test
@@ -176,7 +176,7 @@ class SlowConsumerAttributionTest {
         at.publish("q", 20);
         assertThat(consumer.creditWanted).isPositive();
         at.periods(3);
-        assertThat(consumer.tooSlow).as("it was given nothing, so another has all there is of the allowance").isNull();
+        assertThat(consumer.tooSlow).as("another consumer holds the whole shared prefetch").isNull();
 
         at.client.does(() -> consumer.port.grant(3));
         at.periods(2);

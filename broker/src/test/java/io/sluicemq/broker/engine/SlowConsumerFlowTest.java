@@ -40,7 +40,7 @@ class SlowConsumerFlowTest {
 
         acceptsAtOnce(consumer);
         at.client.does(() -> acceptAll(consumer));
-        assertThat(held.done).as("it goes on as room comes").isTrue();
+        assertThat(held.done).as("the publish resumes when capacity is freed").isTrue();
         at.period();
         assertThat(at.broker.counters().slowConsumers()).isZero();
         at.publish("q", 100);
@@ -109,7 +109,7 @@ class SlowConsumerFlowTest {
         at.periods(2);
         RecordingCallback<Void> held = at.publishesOne("q");
         AddressState state = at.state("q");
-        assertThat(state.limits()).as("those of the address").isEqualTo(AddressLimits.UNLIMITED);
+        assertThat(state.limits()).as("the address limits").isEqualTo(AddressLimits.UNLIMITED);
         assertThat(state.waiting()).singleElement().extracting(AddressState.BlockedProducer::limit).asString()
                 .startsWith("consumer 'tag' of " + at.client.client + ", slow since ")
                 .endsWith("Z with message-count 20 > 10 (policy flow)");

@@ -48,7 +48,7 @@ class SlowConsumerSettingsResolverTest {
         TestClient next = at.broker.connect(0);
         TestConsumer fresh = at.closingConsumer(next, "q", 5);
         at.period();
-        assertThat(at.broker.counters().slowConsumersFound()).as("nothing about the new one").isEqualTo(1);
+        assertThat(at.broker.counters().slowConsumersFound()).as("the new one is not reported").isEqualTo(1);
         assertThat(fresh.tooSlow).isNull();
         assertThat(consumer.tooSlow).isNull();
     }
@@ -94,7 +94,7 @@ class SlowConsumerSettingsResolverTest {
         at.client.<Void>asks(reply -> at.client.client.unbind(
                 new BrokerSession.BindingSpec("amq.topic", queue, false, "stocks.us.*", Map.of()), reply)).result();
         at.periods(2);
-        assertThat(consumer.tooSlow).as("it is bound to no such topic any more").isNull();
+        assertThat(consumer.tooSlow).as("no longer bound to a matching topic").isNull();
         at.bind(queue, "stocks.us.*");
         at.periods(2);
         assertThat(consumer.tooSlow).isNotNull();
@@ -166,7 +166,7 @@ class SlowConsumerSettingsResolverTest {
             at.periods(2);
             assertThat(log.messages(Level.ERROR)).singleElement().asString()
                     .contains("Periodic check of queue 'bad' in vhost '/' failed");
-            assertThat(log.messages(Level.WARN)).as("with those about the others").hasSize(3);
+            assertThat(log.messages(Level.WARN)).as("includes the other warnings").hasSize(3);
         } finally {
             logging.getTurboFilterList().remove(failing);
         }
@@ -176,6 +176,6 @@ class SlowConsumerSettingsResolverTest {
         consumers.forEach(SlowConsumerTestBroker::acceptsAtOnce);
         at.client.does(() -> consumers.forEach(SlowConsumerTestBroker::acceptAll));
         at.period();
-        assertThat(at.broker.counters().slowConsumers()).as("each was looked at again").isZero();
+        assertThat(at.broker.counters().slowConsumers()).as("all were re-evaluated").isZero();
     }
 }

@@ -28,11 +28,11 @@ class SlowConsumerThresholdTest {
         at.publish("q", 11);
 
         at.period();
-        assertThat(consumer.tooSlow).as("it was not there for a whole period").isNull();
+        assertThat(consumer.tooSlow).as("subscribed for less than one period").isNull();
         at.period();
 
         assertThat(consumer.tooSlow).isEqualTo(DisconnectScope.CHANNEL);
-        assertThat(at.exists("q")).as("a queue that is no subscription").isTrue();
+        assertThat(at.exists("q")).as("the queue is not a subscription").isTrue();
         assertThat(at.client.depth("q")).isEqualTo(11);
         BrokerCounters counters = at.broker.counters();
         assertThat(counters.consumersCut()).isEqualTo(1);
@@ -72,7 +72,7 @@ class SlowConsumerThresholdTest {
         at.publish("q", 3);
 
         at.broker.loops.advance(TimeUnit.SECONDS.toNanos(60));
-        assertThat(consumer.tooSlow).as("a minute is no more than a minute").isNull();
+        assertThat(consumer.tooSlow).as("exactly one minute is within the threshold").isNull();
         at.period();
         assertThat(consumer.tooSlow).isNotNull();
     }
@@ -145,7 +145,7 @@ class SlowConsumerThresholdTest {
         assertThat(consumer.tooSlow).isNull();
         at.periods(30);
         BrokerCounters counters = at.broker.counters();
-        assertThat(counters.slowConsumers()).as("all is done").isZero();
+        assertThat(counters.slowConsumers()).as("no backlog remains").isZero();
         assertThat(counters.slowConsumersFound()).as("one episode").isEqualTo(1);
     }
 

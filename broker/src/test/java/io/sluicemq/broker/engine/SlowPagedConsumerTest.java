@@ -89,7 +89,7 @@ class SlowPagedConsumerTest {
         for (int i = 0; i < 5; i++) {
             advance(PERIOD);
         }
-        assertThat(broker.counters().queues()).as("after more than a minute, two looks").isZero();
+        assertThat(broker.counters().queues()).as("after more than a minute and two checks").isZero();
         assertThat(broker.counters().slowConsumersFound()).isEqualTo(1);
     }
 
@@ -116,6 +116,6 @@ class SlowPagedConsumerTest {
         assertThat(broker.counters().queues()).as("after a minute").isEqualTo(1);
         advance(PERIOD);
         advance(PERIOD);
-        assertThat(broker.counters().queues()).as("after more than a minute, two looks").isZero();
+        assertThat(broker.counters().queues()).as("after more than a minute and two checks").isZero();
     }
 }

@@ -41,7 +41,7 @@ class SlowSubscriptionTest {
         assertThat(consumer.tooSlow).isNotNull();
         assertThat(thereWhenTold[0]).isTrue();
         assertThat(at.exists(queue)).isFalse();
-        assertThat(elsewhere.tooSlow).as("nothing is said about its topic").isNull();
+        assertThat(elsewhere.tooSlow).as("no setting matches its topic").isNull();
         acceptsAtOnce(elsewhere);
         at.client.does(() -> acceptAll(elsewhere));
         at.client.<Long>asks(reply -> at.client.client.deleteQueue(other, false, false, reply)).result();
@@ -63,7 +63,7 @@ class SlowSubscriptionTest {
         at.topicRule("stocks.#", deletingDurable(count(SlowConsumerPolicy.DELETE, 10)));
         TestConsumer again = at.closingConsumer(at.client, "s", 5);
         at.period();
-        assertThat(again.tooSlow).as("no action on a new one").isNull();
+        assertThat(again.tooSlow).as("no action on a new consumer").isNull();
         at.period();
         assertThat(again.tooSlow).isNotNull();
         assertThat(at.exists("s")).isFalse();
@@ -152,7 +152,7 @@ class SlowSubscriptionTest {
             assertThat(log.messages(Level.WARN)).singleElement().asString()
                     .contains("consumer disconnected, subscription kept because delete-persistent is not set");
             assertThat(at.broker.counters().slowConsumersFound()).isEqualTo(1);
-            assertThat(at.broker.counters().slowConsumers()).as("nobody has come for it").isEqualTo(1);
+            assertThat(at.broker.counters().slowConsumers()).as("no consumer has attached").isEqualTo(1);
             assertThat(log.messages(Level.INFO)).hasSize(1);
 
             acceptsAtOnce(at.closingConsumer(at.client, "s", 5));
@@ -186,7 +186,7 @@ class SlowSubscriptionTest {
         TestConsumer consumer = at.closingConsumer(at.client, "s", 5);
         at.publish("amq.topic", "t", 20);
         at.periods(2);
-        assertThat(consumer.tooSlow).as("by the rate").isNotNull();
+        assertThat(consumer.tooSlow).as("detected by the rate threshold").isNotNull();
         assertThat(at.broker.counters().slowConsumers()).isZero();
         at.periods(3);
         assertThat(at.broker.counters().slowConsumersFound()).isEqualTo(1);

@@ -129,14 +129,14 @@ class TestBroker {
 
         T result() {
             if (!done || error != null) {
-                throw new AssertionError(done ? "failed: " + error : "no answer");
+                throw new AssertionError(done ? "failed: " + error : "no response");
             }
             return result;
         }
 
         BrokerError error() {
             if (!done || error == null) {
-                throw new AssertionError(done ? "no error" : "no answer");
+                throw new AssertionError(done ? "no error" : "no response");
             }
             return error;
         }
@@ -349,7 +349,7 @@ class TestBroker {
         @Override
         public void onCloseRequested(String reason) {
             if (!mayBeClosed) {
-                throw new AssertionError("asked to close: " + reason);
+                throw new AssertionError("unexpected close request: " + reason);
             }
             closedFor = reason;
         }
@@ -397,7 +397,7 @@ class TestBroker {
         @Override
         public void deliver(Delivery delivery) {
             if (cancelledFor != null) {
-                throw new AssertionError("delivered after the end");
+                throw new AssertionError("delivered after the consumer ended");
             }
             deliveries.add(delivery);
             onDelivery.accept(this, delivery);

@@ -589,7 +589,7 @@ class TransientPagingTest {
             Delivery delivery = taker.gets("q");
             assertThat(TestBroker.text(delivery)).isEqualTo("m" + i + PADDING);
             assertThat(delivery.remaining()).isEqualTo(5999 - i);
-            assertThat(delivery.deliveryCount()).as("of %s", i).isEqualTo(i < 500 ? 1 : 0);
+            assertThat(delivery.deliveryCount()).as("delivery count of %s", i).isEqualTo(i < 500 ? 1 : 0);
             assertThat(delivery.redelivered()).isEqualTo(i < 500);
             taker.settles(delivery, Outcome.ACCEPTED);
         }

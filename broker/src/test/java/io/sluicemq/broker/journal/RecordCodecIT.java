@@ -70,7 +70,7 @@ class RecordCodecIT {
     private static void assertSafe(Reader reader, byte[] payload, Random random) {
         for (int length = 0; length < payload.length; length++) {
             assertThat(refuses(reader, ByteBuffer.wrap(payload, 0, length)))
-                    .as("cut at %d of %d", length, payload.length)
+                    .as("truncated at %d of %d", length, payload.length)
                     .isTrue();
         }
         for (int i = 0; i < 50 && payload.length > 0; i++) {

@@ -158,7 +158,7 @@ class HeadersRoutingTest {
     void shouldAskForHeadersOnlyAtAHeadersExchange() {
         to.queues("q").bind("amq.direct", "q", "k").bind("amq.fanout", "q", "k").bind("amq.topic", "q", "k");
         MessageHeaderSupplier forbidden = () -> {
-            throw new AssertionError("headers were asked for");
+            throw new AssertionError("unexpected header access");
         };
         for (String exchange : List.of("", "amq.direct", "amq.fanout", "amq.topic")) {
             RoutingTableBuilder.route(to.table(), exchange, "k", forbidden);

@@ -61,7 +61,7 @@ class HealthHttpRoutesTest {
                 type.getClassLoader(), new Class<?>[] {type}, (proxy, method, arguments) -> {
                     Object response = results.get(method.getName());
                     if (response == null) {
-                        throw new AssertionError("not to be asked: " + method);
+                        throw new AssertionError("unexpected call: " + method);
                     }
                     return response;
                 }));

@@ -35,7 +35,7 @@ class ConfigurationDocsTest {
             Files.writeString(Path.of("target/configuration-reference.md"), reference);
         }
         assertThat(written)
-                .as("docs/configuration.md between its marks; it should be server/target/configuration-reference.md")
+                .as("docs/configuration.md is out of date; copy from server/target/configuration-reference.md")
                 .isEqualTo(reference);
     }
 
@@ -67,7 +67,7 @@ class ConfigurationDocsTest {
         if (!written.equals(expected)) {
             Files.writeString(made, expected);
         }
-        assertThat(written).as("%s; it should be server/%s", path, made).isEqualTo(expected);
+        assertThat(written).as("%s is out of date; copy server/%s", path, made).isEqualTo(expected);
     }
 
     @Test

@@ -118,7 +118,7 @@ class HttpAccessIT {
             assertThat(closed.status()).isEqualTo(403);
             assertThat(closed.reason()).startsWith("user 'shopper' has no access to vhost '/'; an administrator can run"
                     + " 'sluicemq user grant shopper --vhost /'");
-            assertThat(shopper.get("/api/queues/nix").status()).as("whether it is there").isEqualTo(403);
+            assertThat(shopper.get("/api/queues/nix").status()).as("existence is not revealed").isEqualTo(403);
             assertThat(shopper.get("/api/queues/%2F/others").status()).isEqualTo(403);
             assertThat(shopper.put("/api/queues/%2F/new", "{}").status()).isEqualTo(403);
             assertThat(shopper.delete("/api/queues/%2F/others").status()).isEqualTo(403);
@@ -165,7 +165,7 @@ class HttpAccessIT {
         assertThat(http.get("/api/permissions/shop/shopper").json().path("write").asString()).isEqualTo(".*");
         assertThat(http.get("/api/permissions/%2F/shopper").status()).isEqualTo(404);
         HttpTestClient.Response fixed = http.put("/api/users/looker", "{\"tags\":\"administrator\"}");
-        assertThat(fixed.status()).as("they stand in the configuration").isEqualTo(409);
+        assertThat(fixed.status()).as("defined in the configuration").isEqualTo(409);
         assertThat(http.put("/api/users/new", "{\"tags\":\"king\"}").status()).isEqualTo(400);
     }
 
@@ -285,9 +285,9 @@ class HttpAccessIT {
         }
         try (HttpTestClient wrong = new HttpTestClient(broker).as("ann", "guess")) {
             assertThat(wrong.put("/api/queues/%2F/x", " ".repeat(60_000)).status())
-                    .as("who sends on is told all the same").isEqualTo(401);
+                    .as("a client that keeps sending gets a response").isEqualTo(401);
         }
         assertThat(raw("PUT /api/queues/%2F/x HTTP/1.1\r\nHost: 127.0.0.1\r\nExpect: 100-continue\r\n"
-                + "Content-Length: 60000\r\n\r\n")).as("who waits to be asked for it").startsWith("HTTP/1.1 401 ");
+                + "Content-Length: 60000\r\n\r\n")).as("a client that awaits 100 Continue").startsWith("HTTP/1.1 401 ");
     }
 }

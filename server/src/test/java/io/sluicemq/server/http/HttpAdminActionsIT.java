@@ -165,7 +165,7 @@ class HttpAdminActionsIT {
         assertThat(reserved.status()).isEqualTo(403);
         assertThat(reserved.reason()).isEqualTo("exchange name 'amq.mine' contains reserved prefix 'amq.*'");
         assertThat(http.put("/api/exchanges/%2F/amq.topic", "{\"type\":\"topic\"}").status())
-                .as("the one that is there already").isEqualTo(204);
+                .as("already exists").isEqualTo(204);
         assertThat(http.put("/api/queues/%2F/q", "{}").status()).isEqualTo(201);
         HttpTestClient.Response bound =
                 http.post("/api/bindings/%2F/e/logs/q/q", "{\"routing_key\":\"a.#\",\"arguments\":{}}");
@@ -249,7 +249,7 @@ class HttpAdminActionsIT {
         // Truncating at the third byte would split a character.
         assertThat(messages.get(1).path("payload").asString()).isEqualTo("gr");
         assertThat(messages.get(1).path("payload_bytes").asInt()).isEqualTo(7);
-        assertThat(channel.messageCount("q")).as("both were returned").isEqualTo(2);
+        assertThat(channel.messageCount("q")).as("both were requeued").isEqualTo(2);
         assertThat(http.post("/api/queues/%2F/q/get", "{\"ackmode\":\"perhaps\"}").status()).isEqualTo(400);
         assertThat(http.post("/api/queues/%2F/q/get", "{\"count\":0}").status()).isEqualTo(400);
         assertThat(http.post("/api/queues/%2F/none/get", "{}").status()).isEqualTo(404);

@@ -26,7 +26,7 @@ record PrometheusScrape(Map<String, String> types, Map<String, Double> samples) 
     /** @throws AssertionError if it is not OpenMetrics */
     static PrometheusScrape ofOpenMetrics(String text) {
         if (!text.endsWith("\n# EOF\n")) {
-            throw new AssertionError("it does not end in # EOF");
+            throw new AssertionError("missing final # EOF");
         }
         return of(text.substring(0, text.length() - "# EOF\n".length()), true);
     }
@@ -49,7 +49,7 @@ record PrometheusScrape(Map<String, String> types, Map<String, Double> samples) 
             if (about.matches()) {
                 if (!about.group(2).equals(family)) {
                     if (!finished.add(about.group(2))) {
-                        throw new AssertionError("the family comes twice: " + line);
+                        throw new AssertionError("duplicate metric family: " + line);
                     }
                     family = about.group(2);
                 }
@@ -62,15 +62,15 @@ record PrometheusScrape(Map<String, String> types, Map<String, Double> samples) 
             }
             Matcher sample = SAMPLE.matcher(line);
             if (!sample.matches()) {
-                throw new AssertionError("no sample: " + line);
+                throw new AssertionError("not a sample: " + line);
             }
             String name = sample.group(1);
             if (family == null || !belongs(name, family, types.get(family), open)) {
-                throw new AssertionError("a sample of another family than " + family + ": " + line);
+                throw new AssertionError("sample outside family " + family + ": " + line);
             }
             String key = name + labels(sample.group(3), line);
             if (samples.put(key, value(sample.group(4))) != null) {
-                throw new AssertionError("it comes twice: " + line);
+                throw new AssertionError("duplicate sample: " + line);
             }
         }
         return new PrometheusScrape(types, samples);
@@ -87,7 +87,7 @@ record PrometheusScrape(Map<String, String> types, Map<String, Double> samples) 
             case "info" -> suffix.equals("_info");
             case "histogram" -> List.of("_bucket", "_count", "_sum", "_created").contains(suffix);
             case "summary" -> List.of("", "_count", "_sum", "_created").contains(suffix);
-            default -> throw new AssertionError("a type " + type + " of " + family);
+            default -> throw new AssertionError("unexpected type " + type + " of " + family);
         };
     }
 
@@ -124,7 +124,7 @@ record PrometheusScrape(Map<String, String> types, Map<String, Double> samples) 
         String key = name + (labels.length == 0 ? "" : "{" + String.join(",", labels) + "}");
         Double found = samples.get(key);
         if (found == null) {
-            throw new AssertionError("not found: " + key + "; of that name there are "
+            throw new AssertionError("not found: " + key + "; samples with that name: "
                     + samples.keySet().stream().filter(each -> each.startsWith(name)).toList());
         }
         return found;

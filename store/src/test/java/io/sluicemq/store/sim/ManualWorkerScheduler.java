@@ -103,7 +103,7 @@ public final class ManualWorkerScheduler implements JournalWorkerScheduler {
         public void awaitTermination() {
             for (int steps = 0; !ended; steps++) {
                 if (steps == MAX_STEPS) {
-                    throw new AssertionError(name + " does not end");
+                    throw new AssertionError(name + " does not terminate");
                 }
                 step();
             }

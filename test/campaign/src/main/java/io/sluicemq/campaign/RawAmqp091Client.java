@@ -181,7 +181,7 @@ public final class RawAmqp091Client implements AutoCloseable {
     public <T extends com.rabbitmq.client.Method> T expect(int channel, Class<T> method) throws IOException {
         Frame frame = readContent();
         if (frame == null) {
-            throw new AssertionError("The stream ended where " + method.getName() + " was due");
+            throw new AssertionError("The stream ended where " + method.getName() + " was expected");
         }
         if (frame.getType() != AMQP.FRAME_METHOD) {
             throw new AssertionError("Expected " + method.getName() + " and read " + frame);

@@ -127,7 +127,7 @@ class FullDiskTest {
         }
 
         void awaitUnblocked() throws InterruptedException {
-            assertThat(unblocked.poll(30, SECONDS)).as("the end of the block").isNotNull();
+            assertThat(unblocked.poll(30, SECONDS)).as("the unblocked notification").isNotNull();
         }
 
         void shouldFinish() {

@@ -95,7 +95,7 @@ class JournalTruncationTest {
             broker.kill();
             load.join();
             connection.abort();
-            assertThat(grown).as("a log of several files").isTrue();
+            assertThat(grown).as("the journal has several segments").isTrue();
         }
         segment = dir.lastSegment();
         end = Math.toIntExact(dir.end(segment));
@@ -199,7 +199,7 @@ class JournalTruncationTest {
                 }
             }
         }
-        assertThat(before).as("messages in the log as it was left").isGreaterThanOrEqualTo(confirmed);
+        assertThat(before).as("messages in the untruncated journal").isGreaterThanOrEqualTo(confirmed);
     }
 
 }

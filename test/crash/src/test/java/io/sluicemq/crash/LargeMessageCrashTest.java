@@ -115,7 +115,7 @@ class LargeMessageCrashTest {
                 DeliveryBuffer.Delivery delivery = inbox.next(5_000);
                 if (delivery != null) {
                     long number = VerifiableBody.read(delivery.body());
-                    assertThat(number).as("a message with a whole body").isNotNegative();
+                    assertThat(number).as("the message body is intact").isNotNegative();
                     taken.add(number);
                     channel.basicAck(delivery.tag(), false);
                 }
@@ -154,7 +154,7 @@ class LargeMessageCrashTest {
             Set<Long> missing = new TreeSet<>(confirmed);
             missing.removeAll(left);
             missing.removeAll(taken);
-            assertThat(missing).as("confirmed, not taken, and not there").isEmpty();
+            assertThat(missing).as("confirmed, unconsumed messages that were lost").isEmpty();
 
             await().atMost(20, SECONDS).until(() -> journalBytes() < BYTES + (4 << 20));
             assertThat(broker.stop()).isZero();

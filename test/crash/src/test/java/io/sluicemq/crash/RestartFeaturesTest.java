@@ -195,7 +195,7 @@ class RestartFeaturesTest {
             for (int i = 0; i < 3; i++) {
                 GetResponse got = channel.basicGet("dead-" + kind, true);
                 assertThat(got.getBody()).asString().isEqualTo(kind + " " + i);
-                assertThat(timeOfDeath(got)).as("it died at once").isLessThan(readyMillis + SHORT_TTL_MILLIS / 2);
+                assertThat(timeOfDeath(got)).as("expired immediately").isLessThan(readyMillis + SHORT_TTL_MILLIS / 2);
             }
             assertThat(channel.messageCount(kind)).isZero();
         }
@@ -297,7 +297,7 @@ class RestartFeaturesTest {
         assertThat(CrashTestMessages.texts(channel, "limited")).containsExactly("limited 4", "limited 5", "limited 6");
 
         CrashTestMessages.publishText(channel, "", "full", PERSISTENT, "one more");
-        assertThat(channel.waitForConfirms(CONFIRM_MILLIS)).as("whether a full queue takes a message").isFalse();
+        assertThat(channel.waitForConfirms(CONFIRM_MILLIS)).as("a full queue rejects the message").isFalse();
         assertThat(CrashTestMessages.texts(channel, "full")).containsExactly("full 0", "full 1");
     }
 
@@ -307,7 +307,7 @@ class RestartFeaturesTest {
         await().atMost(LEASE_MILLIS + 10_000, MILLISECONDS)
                 .pollInterval(100, MILLISECONDS)
                 .until(() -> !isThereForAnother());
-        assertThat(System.currentTimeMillis()).as("the lease begins anew with the broker")
+        assertThat(System.currentTimeMillis()).as("queue expiry restarts with the broker")
                 .isGreaterThanOrEqualTo(startMillis + LEASE_MILLIS);
     }
 

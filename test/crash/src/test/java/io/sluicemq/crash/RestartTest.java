@@ -218,13 +218,13 @@ class RestartTest {
 
         BrokerExitedException failure = catchThrowableOfType(BrokerExitedException.class, this::start);
 
-        assertThat(failure).as("a broker that starts with a damaged log").isNotNull();
+        assertThat(failure).as("startup failure with a corrupt journal").isNotNull();
         assertThat(failure.exitCode()).isEqualTo(1);
         assertThat(failure.output())
                 .startsWith("sluicemq: ")
                 .contains(name, "at offset ", "sluicemq journal verify " + dir.path());
         String offset = failure.output().replaceAll("(?s).*?at offset (\\d+).*", "$1");
-        assertThat(Long.parseLong(offset)).as("where the record begins").isBetween(middle - 3_000, middle);
+        assertThat(Long.parseLong(offset)).as("record start offset").isBetween(middle - 3_000, middle);
         assertThat(dir.contents()).isEqualTo(before);
 
         Path output = temp.resolve("verify.txt");
@@ -271,7 +271,7 @@ class RestartTest {
                 data().toString()));
         Process process = new ProcessBuilder(command).redirectError(errors).start();
         try {
-            assertThat(process.waitFor(60, TimeUnit.SECONDS)).as("it ends").isTrue();
+            assertThat(process.waitFor(60, TimeUnit.SECONDS)).as("the process exits").isTrue();
         } finally {
             process.destroyForcibly();
         }

@@ -56,7 +56,7 @@ final class TmpfsDisk implements AutoCloseable {
                 channel.write(piece.clear(), at);
             }
         } catch (IOException e) {
-            assertThat(bytes).as("bytes to be written, and there was no room").isEqualTo(Long.MAX_VALUE);
+            assertThat(bytes).as("bytes requested when the disk filled").isEqualTo(Long.MAX_VALUE);
         }
     }
 
@@ -72,7 +72,7 @@ final class TmpfsDisk implements AutoCloseable {
     @Override
     public void close() throws IOException {
         try {
-            assertThat(command("umount", point.toString())).as("the end of the small disk").isEmpty();
+            assertThat(command("umount", point.toString())).as("umount error").isEmpty();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted while the small disk was unmounted", e);

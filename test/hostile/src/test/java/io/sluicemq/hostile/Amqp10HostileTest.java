@@ -235,7 +235,7 @@ class Amqp10HostileTest {
                 int detached = 0;
                 while (attached < 1000 || detached < 1000) {
                     Amqp10TestFrames.Frame frame = peer.read();
-                    assertThat(frame).as("the stream goes on").isNotNull();
+                    assertThat(frame).as("the stream is still open").isNotNull();
                     attached += frame.performative() instanceof Attach ? 1 : 0;
                     detached += frame.performative() instanceof Detach ? 1 : 0;
                     assertThat(detached).isLessThanOrEqualTo(attached);

@@ -114,7 +114,7 @@ class BrokenFramesTest {
             assertThat(close.closeCode()).isBetween(501, 541);
             assertThat(broker.lines()).hasSizeLessThanOrEqualTo(1).allMatch(line -> line.contains("Connection error"));
             if (!HANDSHAKE_STATES.contains(state)) {
-                assertThat(broker.lines()).as("a line, as the peer is in a virtual host").hasSize(1);
+                assertThat(broker.lines()).as("logged because the peer opened a virtual host").hasSize(1);
             }
         }
     }

@@ -119,7 +119,7 @@ final class AccountInvariantChecker {
 
     private static void checkMax(CapacityAccount account, String description, long now, long before, long limit) {
         InvariantViolationError.unless(limit == BoundedUsage.UNLIMITED || now <= limit || now <= before,
-                "%s may hold %d %s, held %d and now holds %d; %s", account, limit, description, before, now,
+                "%s is limited to %d %s, but usage went from %d to %d; %s", account, limit, description, before, now,
                 account.limits());
     }
 
@@ -186,7 +186,7 @@ final class AccountInvariantChecker {
             bytes += each.bytes();
             CapacityAccount gate = gates.get(each.holder());
             InvariantViolationError.unless(each.behind() == each.mustBeBehind(),
-                    "%s of %s waits for %s %s something else, but should not", each.producer(), each.connection(),
+                    "%s of %s waits for %s %s another request, but should not", each.producer(), each.connection(),
                     each.queues(), each.behind() ? "behind" : "beside");
             if (gate != null) {
                 atGates++;
@@ -195,7 +195,7 @@ final class AccountInvariantChecker {
                         gate);
             } else {
                 InvariantViolationError.unless(each.behind() || each.backingOff(),
-                        "%s of %s waits for %s at no gate, and behind nothing",
+                        "%s of %s waits for %s without a ticket or predecessor",
                         each.producer(), each.connection(), each.queues());
                 statistics.backedOff(each.backingOff() ? 1 : 0);
             }
@@ -205,7 +205,7 @@ final class AccountInvariantChecker {
                 gates.size(), atGates);
         BrokerCounters counters = view.counters();
         InvariantViolationError.unless(messages == counters.parkedMessages() && bytes == counters.parkedBytes(),
-                "%d messages of %d bytes wait, but the broker has counted %d of %d bytes", messages, bytes,
+                "%d messages of %d bytes are parked, but the broker counts %d of %d bytes", messages, bytes,
                 counters.parkedMessages(), counters.parkedBytes());
     }
 
@@ -289,7 +289,7 @@ final class AccountInvariantChecker {
             long waiting = deadLetterCount.getOrDefault(deadLetterProducer(queue), 0L);
             QueueModel model = ledger.queue(queue.name());
             InvariantViolationError.unless(model == null || queue.ready() <= model.maxReady,
-                    "%s has %d ready messages, may have %d",
+                    "%s has %d ready messages, limit is %d",
                     queue, queue.ready(), model == null ? 0 : model.maxReady);
             long[] credit = view.credit(account);
             statistics.creditHeld(credit[1]);

@@ -71,7 +71,7 @@ final class BrokerModel {
         }
     }
 
-    /** Two queues whose dead letters go to the other one. */
+    /** Two queues that dead-letter to each other. */
     private void addCircle() {
         for (int i = 0; i < 2; i++) {
             Map<String, Object> arguments =
@@ -182,15 +182,15 @@ final class BrokerModel {
     void refusedByLimits(PublishedMessageModel sent, BrokerError error) {
         InvariantViolationError.unless(
                 limits.mayRefuse(sent.limitsFrom, sent.addresses(), sent.bytes, 1, sent.copies.size()),
-                "%s of %d bytes was refused, but no limit allows that: %s%s", sent, sent.bytes, error,
+                "%s of %d bytes was rejected, but no limit allows that: %s%s", sent, sent.bytes, error,
                 limits.describe(sent.limitsFrom, sent.addresses()));
         for (QueuedMessageModel copy : sent.copies) {
-            InvariantViolationError.unless(copy.holder == null, "%s was refused and delivered", copy);
-            copy.gone("it was refused by its address");
+            InvariantViolationError.unless(copy.holder == null, "%s was rejected and delivered", copy);
+            copy.gone("it was rejected by its address");
             if (copy.queue.deadLetters != null) {
                 QueuedMessageModel deadLetter = copy.queue.deadLetters.copies.get(sent.id);
                 if (deadLetter.deadLetter) {
-                    deadLetter.gone("it was refused by the address of its message");
+                    deadLetter.gone("it was rejected by the address of its message");
                 }
             }
         }
@@ -208,18 +208,18 @@ final class BrokerModel {
     /** Records that the client disconnected while the publish was blocked. */
     void goneWithClient(PublishedMessageModel sent) {
         for (QueuedMessageModel copy : sent.copies) {
-            InvariantViolationError.unless(copy.holder == null, "%s went with its client and was delivered", copy);
+            InvariantViolationError.unless(copy.holder == null, "%s was abandoned but delivered", copy);
             copy.gone("its client disconnected while it was blocked");
         }
     }
 
     void refused(PublishedMessageModel sent) {
         for (QueuedMessageModel copy : sent.copies) {
-            InvariantViolationError.unless(copy.queue.refuses, "%s was refused, but nothing may refuse it", copy);
-            InvariantViolationError.unless(copy.holder == null, "%s was refused and delivered", copy);
+            InvariantViolationError.unless(copy.queue.refuses, "%s was rejected, but no policy allows it", copy);
+            InvariantViolationError.unless(copy.holder == null, "%s was rejected and delivered", copy);
             // The message record may be durable while its removal is not.
             copy.mayReturn = true;
-            copy.gone("it was refused");
+            copy.gone("it was rejected");
         }
     }
 
@@ -227,14 +227,14 @@ final class BrokerModel {
 
     QueuedMessageModel delivered(String queueName, long id, SimulatedClient to, boolean settled) {
         QueueModel queue = queue(queueName);
-        InvariantViolationError.unless(queue != null, "a delivery from a queue '%s'", queueName);
+        InvariantViolationError.unless(queue != null, "delivery from unknown queue '%s'", queueName);
         QueuedMessageModel copy = queue.copies.get(id);
-        InvariantViolationError.unless(copy != null, "message %d was delivered from %s, to which nobody sent it", id,
+        InvariantViolationError.unless(copy != null, "message %d was delivered from %s, but was not sent there", id,
                 queue);
         if (queue.isForDeadLetters && copy.deadLetter) {
             // Dead-lettered messages may be duplicated by a crash; only their presence is checked.
             if (settled) {
-                InvariantViolationError.unless(copy.mayBeGone, "%s was settled by a delivery that nobody asked for",
+                InvariantViolationError.unless(copy.mayBeGone, "%s was settled by an unrequested delivery",
                         copy);
             }
             return copy;
@@ -243,7 +243,7 @@ final class BrokerModel {
         // Deliveries in flight when the queue was deleted still arrive.
         InvariantViolationError.unless(
                 !copy.gone || copy.deletedIn == generation, "%s was delivered, but %s", copy, copy.goneWhy);
-        InvariantViolationError.unless(copy.holder == null, "%s was delivered while it was still held", copy);
+        InvariantViolationError.unless(copy.holder == null, "%s was delivered while still unsettled", copy);
         InvariantViolationError.unless(copy.acceptedIn != generation, "%s was delivered after it had been accepted",
                 copy);
         InvariantViolationError.unless(
@@ -251,7 +251,7 @@ final class BrokerModel {
                         && copy.sent.tx.state != TransactionModel.State.ROLLED_BACK,
                 "%s was delivered", copy);
         if (settled) {
-            InvariantViolationError.unless(copy.mayBeGone, "%s was settled by a delivery that nobody asked for", copy);
+            InvariantViolationError.unless(copy.mayBeGone, "%s was settled by an unrequested delivery", copy);
             copy.acceptedIn = generation;
         } else {
             copy.holder = to;
@@ -262,14 +262,14 @@ final class BrokerModel {
     /** Records a browsed message, which may have been consumed since. */
     QueuedMessageModel shown(String queueName, long id) {
         QueueModel queue = queue(queueName);
-        InvariantViolationError.unless(queue != null, "a message was shown from a queue '%s'", queueName);
+        InvariantViolationError.unless(queue != null, "message browsed from unknown queue '%s'", queueName);
         QueuedMessageModel copy = queue.copies.get(id);
-        InvariantViolationError.unless(copy != null, "message %d was shown from %s, to which nobody sent it", id,
+        InvariantViolationError.unless(copy != null, "message %d was browsed from %s, but was not sent there", id,
                 queue);
         InvariantViolationError.unless(
                 copy.deadLetter || copy.sent.tx == null || copy.sent.tx.state != TransactionModel.State.OPEN
                         && copy.sent.tx.state != TransactionModel.State.ROLLED_BACK,
-                "%s was shown", copy);
+                "%s was browsed", copy);
         return copy;
     }
 
@@ -457,10 +457,10 @@ final class BrokerModel {
             }
         }
         InvariantViolationError.unless(counted + dropped >= leastStoredOrDropped,
-                "%s counts %d messages and has dropped %d, but %d were confirmed and have not left", queue, counted,
+                "%s counts %d messages and has dropped %d, but %d were confirmed and not removed", queue, counted,
                 dropped, leastStoredOrDropped);
         InvariantViolationError.unless(counted >= min && counted <= max + deadLetterCount,
-                "%s counts %d messages and has dropped %d, but from %d to %d are there, such as %s", queue, counted,
+                "%s counts %d messages and has dropped %d, but %d to %d are expected, such as %s", queue, counted,
                 dropped, min, max, example);
     }
 
@@ -522,15 +522,15 @@ final class BrokerModel {
         Map<String, Long> last = new HashMap<>();
         for (long id : contents.of(queue)) {
             QueuedMessageModel copy = queue.copies.get(id);
-            InvariantViolationError.unless(copy != null, "message %d is in %s, to which nobody sent it", id, queue);
+            InvariantViolationError.unless(copy != null, "message %d is in %s, but was not sent there", id, queue);
             InvariantViolationError.unless(!onDisk || copy.sent.durable, "%s survived a restart", copy);
-            InvariantViolationError.unless(!copy.gone || copy.mayReturn && onDisk, "%s is there, but %s", copy,
+            InvariantViolationError.unless(!copy.gone || copy.mayReturn && onDisk, "%s exists, but %s", copy,
                     copy.goneWhy);
             if (copy.sent.tx != null && !copy.deadLetter) {
                 TransactionModel.State state = copy.sent.tx.state;
                 InvariantViolationError.unless(
                         state != TransactionModel.State.OPEN && state != TransactionModel.State.ROLLED_BACK,
-                        "%s is there", copy);
+                        "%s exists", copy);
             }
             if (queue.isForDeadLetters) {
                 continue;
@@ -545,7 +545,8 @@ final class BrokerModel {
             }
             String order = copy.sent.producer + '/' + queue.level(copy.sent);
             Long before = last.put(order, id);
-            InvariantViolationError.unless(before == null || before < id, "%s comes behind message %d", copy, before);
+            InvariantViolationError.unless(before == null || before < id,
+                    "%s is ordered after message %d", copy, before);
         }
     }
 
@@ -558,7 +559,7 @@ final class BrokerModel {
                     continue;
                 }
                 if (contents.has(copy)) {
-                    done = copy + " is there";
+                    done = copy + " exists";
                 } else
                     if (!copy.mayBeGone && !copy.gone && copy.ending == null && isKept(copy)
                             && !mayBeLimited(copy) && !isThere(copy, contents)) {
@@ -571,14 +572,14 @@ final class BrokerModel {
                 continue;
             }
             if (contents.has(copy)) {
-                open = copy + " is still there";
+                open = copy + " still exists";
             } else
                 if (copy.certain && !copy.mayBeGone && !copy.gone && !copy.rejected && !copy.queue.dropsHead
                         && !copy.mayBeExpired(latest()) && !mayBeLimited(copy)) {
                             done = copy + " is gone";
                         }
         }
-        InvariantViolationError.unless(done == null || open == null, "%s is done in part: %s, but %s", tx, done, open);
+        InvariantViolationError.unless(done == null || open == null, "%s is not atomic: %s, but %s", tx, done, open);
     }
 
     // ---- crashes

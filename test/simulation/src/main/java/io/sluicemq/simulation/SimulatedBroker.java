@@ -107,7 +107,7 @@ final class SimulatedBroker {
             }
         }
         throw new InvariantViolationError(
-                "the broker is still busy after " + MAX_STEPS + " steps, though time stands still; " + this);
+                "the broker is still busy after " + MAX_STEPS + " steps with the clock stopped; " + this);
     }
 
     /** Advances time until {@code done}, for at most {@code nanos}. */
@@ -218,7 +218,7 @@ final class SimulatedBroker {
         for (QueueModel queue : taken.keySet()) {
             String exchange = queue.temporary ? BrokerModel.TEMPORARY_EXCHANGE : BrokerModel.EXCHANGE;
             BrokerSession.BindingStatus bound = this.<BrokerSession.BindingStatus>call(
-                    "a question about bindings", callback -> client.isBound(exchange, queue.name, null, callback));
+                    "a binding query", callback -> client.isBound(exchange, queue.name, null, callback));
             contents.found(queue.name, taken.get(queue), bound == BrokerSession.BindingStatus.YES);
         }
         return contents;
@@ -238,7 +238,7 @@ final class SimulatedBroker {
         InvariantViolationError.unless(after.messageBytes() == 0, "%d bytes of messages without queues",
                 after.messageBytes());
         InvariantViolationError.unless(after.queues() == 0 && after.bindings() == 0 && after.connections() == 0,
-                "something is left that was deleted: %s", after);
+                "resources remain after deletion: %s", after);
     }
 
     private Delivery get(BrokerSession client, QueueModel queue) {
@@ -252,7 +252,7 @@ final class SimulatedBroker {
         InvariantViolationError.unless(counters.readyMessages() == 0, "%d ready messages in empty queues",
                 counters.readyMessages());
         InvariantViolationError.unless(
-                counters.unsettledMessages() == 0, "%d unsettled messages that nobody holds",
+                counters.unsettledMessages() == 0, "%d unsettled messages without a holder",
                 counters.unsettledMessages());
         InvariantViolationError.unless(
                 counters.messageBytes() <= MAX_BYTES_WHEN_EMPTY, "%d bytes of messages in empty queues",

@@ -133,7 +133,7 @@ final class SimulatedClient implements SessionListener {
 
         @Override
         public void onSuccess(T result) {
-            InvariantViolationError.unless(loop.isCurrent(), "%s was answered on another loop", command);
+            InvariantViolationError.unless(loop.isCurrent(), "%s completed on the wrong loop", command);
             command.onResponse();
             then.accept(result);
         }
@@ -142,7 +142,7 @@ final class SimulatedClient implements SessionListener {
         public void onFailure(BrokerError error) {
             // A failed journal rejects requests and leaves their outcome undetermined.
             InvariantViolationError.unless(error instanceof BrokerError.Unavailable && broker.hasFailed(),
-                    "%s was refused: %s",
+                    "%s was rejected: %s",
                     command, error);
             command.onResponse();
         }
@@ -407,7 +407,7 @@ final class SimulatedClient implements SessionListener {
                         : tx.publishes.stream().flatMap(sent -> sent.copies.stream())
                                 .anyMatch(copy -> copy.queue.refuses);
                 InvariantViolationError.unless(mayBeRefused || closing && error instanceof BrokerError.Unavailable,
-                        "%s was refused: %s",
+                        "%s was rejected: %s",
                         tx, error);
                 rolledBack(tx, accepted);
             }
@@ -539,7 +539,7 @@ final class SimulatedClient implements SessionListener {
         if (receiver.consumer != null && !receiver.cancelling && !receiver.ended) {
             receiver.cancelling = true;
             receiver.consumer.cancel(
-                    new ExpectedResponse<>("the end of a consumer of " + receiver.queue, result -> receiver.ends()));
+                    new ExpectedResponse<>("cancelling a consumer of " + receiver.queue, result -> receiver.ends()));
         }
     }
 

@@ -76,26 +76,26 @@ final class SimulatedConsumer implements ConsumerTarget {
     public void deliver(Delivery delivery) {
         InvariantViolationError.unless(peer.loop.isCurrent(), "a message was delivered on the wrong loop");
         long id = SimulatedMessageFormat.id(delivery.message());
-        InvariantViolationError.unless(filter == null || filter.wants(id), "message %d is not for %s", id, filter);
+        InvariantViolationError.unless(filter == null || filter.wants(id), "message %d does not match %s", id, filter);
         QueuedMessageModel copy = browses
                 ? ledger.shown(delivery.queue(), id)
                 : ledger.delivered(delivery.queue(), id, peer, settles);
         InvariantViolationError.unless(!refused.contains(id) || queue.isForDeadLetters,
-                "%s was delivered to one who had refused it",
+                "%s was delivered to a consumer that had refused it",
                 copy);
         InvariantViolationError.unless(copy.queue == queue, "%s was delivered to a consumer of %s", copy, queue);
-        InvariantViolationError.unless(!ended, "%s was delivered after the end of its consumer", copy);
+        InvariantViolationError.unless(!ended, "%s was delivered after its consumer ended", copy);
         given++;
         InvariantViolationError.unless(!limited || given <= highestLimit, "%s was delivered beyond the limit %d", copy,
                 highestLimit);
         InvariantViolationError.unless(
                 peer.loop.currentTimeMillis() >= copy.sent.notBeforeMillis || queue.isForDeadLetters,
-                "%s was delivered before its time", copy);
+                "%s was delivered before it was due", copy);
         if (!delivery.redelivered() && !queue.isForDeadLetters && copy.sent.notBeforeMillis == 0) {
             // A group's messages may arrive after its owner leaves, when others have consumed the rest.
             String group = copy.sent.group < 0 ? "" : "/" + copy.sent.group + '/' + id % ModuloFilter.MODULUS;
             Long before = last.put(copy.sent.producer + '/' + queue.level(copy.sent) + group, id);
-            InvariantViolationError.unless(before == null || before < id, "%s was delivered behind message %d to %s",
+            InvariantViolationError.unless(before == null || before < id, "%s was delivered after message %d to %s",
                     copy, before,
                     this);
         }
@@ -179,7 +179,7 @@ final class SimulatedConsumer implements ConsumerTarget {
     @Override
     public String toString() {
         return (browses ? "a browser" : "a consumer") + " of " + peer.name
-                + (filter == null ? "" : " that wants " + filter);
+                + (filter == null ? "" : " with filter " + filter);
     }
 
     /** Sets the limit relative to the deliveries so far. */
@@ -198,7 +198,7 @@ final class SimulatedConsumer implements ConsumerTarget {
         consumer.drain(new Callback<>() {
             @Override
             public void onSuccess(Void result) {
-                InvariantViolationError.unless(peer.loop.isCurrent(), "%s was answered on another loop", command);
+                InvariantViolationError.unless(peer.loop.isCurrent(), "%s completed on the wrong loop", command);
                 command.onResponse();
                 if (limits == drainedLimits) {
                     limit = given;
@@ -208,7 +208,7 @@ final class SimulatedConsumer implements ConsumerTarget {
 
             @Override
             public void onFailure(BrokerError error) {
-                throw new InvariantViolationError(command + " was refused: " + error);
+                throw new InvariantViolationError(command + " was rejected: " + error);
             }
         });
     }

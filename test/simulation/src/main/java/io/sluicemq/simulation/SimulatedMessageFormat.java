@@ -31,10 +31,10 @@ enum SimulatedMessageFormat implements MessageFormat {
         byte[] body = message.body();
         long id = ByteBuffer.wrap(body).getLong();
         for (int i = Long.BYTES; i < body.length; i++) {
-            InvariantViolationError.unless(body[i] == fill(id, i), "message %d came with other bytes at %d", id, i);
+            InvariantViolationError.unless(body[i] == fill(id, i), "message %d has a corrupt body at %d", id, i);
         }
         InvariantViolationError.unless(
-                ByteBuffer.wrap(message.header()).getLong() == ~id, "message %d came with another header", id);
+                ByteBuffer.wrap(message.header()).getLong() == ~id, "message %d has a corrupt header", id);
         return id;
     }
 

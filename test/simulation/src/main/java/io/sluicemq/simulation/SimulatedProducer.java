@@ -61,7 +61,7 @@ final class SimulatedProducer extends Producer {
         parked.forEach((sent, holder) -> {
             BlockedRequestView each = left.remove(holder);
             InvariantViolationError.unless(each != null || !sent.confirmed,
-                    "%s was parked and not answered, but does not wait", sent);
+                    "%s is parked and unconfirmed, but not blocked", sent);
             if (each != null) {
                 InvariantViolationError.unless(
                         each.bytes() == sent.bytes && sent.addresses().containsAll(each.queues()),
@@ -69,7 +69,7 @@ final class SimulatedProducer extends Producer {
                 found.put(sent, each);
             }
         });
-        InvariantViolationError.unless(left.isEmpty(), "%s waits for %s that it does not know of", name, left.values());
+        InvariantViolationError.unless(left.isEmpty(), "%s has unexpected blocked requests: %s", name, left.values());
         parked.keySet().retainAll(found.keySet());
         return found;
     }
@@ -112,7 +112,7 @@ final class SimulatedProducer extends Producer {
     @Override
     public void onRejected(BrokerError error) {
         InvariantViolationError.unless(mayBeRefused && error instanceof BrokerError.AddressFull,
-                "a publish was refused: %s", error);
+                "a publish was rejected: %s", error);
         InvariantViolationError.unless(loop().isCurrent(), "%s was notified of a rejection on the wrong loop", name);
         refusedUnconfirmed++;
         statistics.refused();

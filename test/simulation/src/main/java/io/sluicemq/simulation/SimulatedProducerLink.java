@@ -27,7 +27,7 @@ final class SimulatedProducerLink implements ProducerCredits.Listener {
         if (!credits.isRequestPending()) {
             int found = credits.request(messages, bytesEach);
             InvariantViolationError.unless(found >= 0 && found <= messages && found > 0 != credits.isRequestPending(),
-                    "%s has asked for %d messages and was granted %d", name, messages, found);
+                    "%s requested %d messages and was granted %d", name, messages, found);
             credit += found;
         }
     }

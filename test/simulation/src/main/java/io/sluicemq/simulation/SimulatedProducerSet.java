@@ -175,7 +175,7 @@ final class SimulatedProducerSet {
         named.forEach(this::check);
         check(nameless);
         long commits = simulation.checker().waiting(client, TRANSACTION).size();
-        InvariantViolationError.unless(commits == parkedCommits.size(), "%d commits of %s wait, but it knows of %s",
+        InvariantViolationError.unless(commits == parkedCommits.size(), "%d commits of %s are blocked, expected %s",
                 commits, client,
                 parkedCommits.keySet());
     }
@@ -192,18 +192,18 @@ final class SimulatedProducerSet {
             List<QueueModel> shared = sent.copies.stream().map(copy -> copy.queue)
                     .filter(queue -> each.queues().contains(queue.name) && before.contains(queue)).toList();
             InvariantViolationError.unless(!each.behind() || !shared.isEmpty(),
-                    "%s of %s waits behind others that are not for its queues;%s",
+                    "%s of %s is blocked behind publishes to unrelated queues;%s",
                     sent, client, simulation.checker().gates());
             // The predecessor may be blocked on a deleted queue of the same name.
             InvariantViolationError.unless(each.behind() || shared.stream().allMatch(queue -> queue.temporary),
-                    "%s of %s waits beside others for its queue;%s", sent, client, simulation.checker().gates());
+                    "%s of %s bypasses its queue's blocked list;%s", sent, client, simulation.checker().gates());
             sent.copies.stream().map(copy -> copy.queue).filter(queue -> each.queues().contains(queue.name))
                     .forEach(before::add);
         }
         InvariantViolationError.unless(
                 channel == nameless
                         || channel.parkedMessages() == waiting.size() && channel.parkedBytes() == bytes,
-                "%s of %s was told of %d parked messages of %d bytes, but there are %d of %d bytes", channel, client,
+                "%s of %s was notified of %d parked messages of %d bytes; actual: %d of %d bytes", channel, client,
                 channel.parkedMessages(), channel.parkedBytes(), waiting.size(), bytes);
     }
 }

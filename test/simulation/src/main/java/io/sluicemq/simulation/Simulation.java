@@ -418,7 +418,7 @@ final class Simulation {
         }
         long parked = peers.stream().mapToLong(SimulatedClient::parkedCount).sum();
         InvariantViolationError.unless(parked == checker.parkedByClients(),
-                "%d publishes of clients wait, but they know of %d",
+                "%d publishes are blocked, but clients expect %d",
                 checker.parkedByClients(), parked);
         checker.checkAgainstModel();
         BrokerCounters counters = broker.counters();
@@ -444,7 +444,7 @@ final class Simulation {
         DrainedQueueContents contents = null;
         if (limits.isOn() && random.nextBoolean() && peers.stream().noneMatch(SimulatedClient::commits)) {
             peers.forEach(SimulatedClient::takesNoMore);
-            waitForAll("the ends of consumers");
+            waitForAll("consumer cancellations");
             reader = broker.reader();
             contents = broker.takeAll(reader, ledger.queues.values());
             InvariantViolationError.unless(broker.driveUntil(open::isEmpty, TIMEOUT_NANOS),

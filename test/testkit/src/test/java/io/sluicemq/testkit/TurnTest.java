@@ -119,7 +119,7 @@ class TurnTest {
             sender.send(target, () -> log.add("item"));
             sender.atIterationEnd(() -> {
                 log.add("hook");
-                assertThat(target.isReady()).as("the batch has left").isFalse();
+                assertThat(target.isReady()).as("the batch was flushed").isFalse();
                 sender.send(target, () -> log.add("item of the hook"));
             });
         });

@@ -346,7 +346,7 @@ class PagedIndexIT {
         block.flip();
         for (int length = 0; length < block.limit(); length++) {
             ByteBuffer cut = block.duplicate().limit(length);
-            assertThat(refused(cut)).as("cut at %d of %d", length, block.limit()).isTrue();
+            assertThat(refused(cut)).as("truncated at %d of %d", length, block.limit()).isTrue();
         }
     }
 

@@ -62,9 +62,9 @@ class OldestMessageAgeTest {
         addPaged(0, 8);
         addPaged(0, 16);
         addPaged(2, 24);
-        assertThat(ages.oldestReadyMillis()).as("it counts as new").isEqualTo(Long.MAX_VALUE);
+        assertThat(ages.oldestReadyMillis()).as("treated as new").isEqualTo(Long.MAX_VALUE);
         assertThat(ages.oldestReadyMillis()).isEqualTo(Long.MAX_VALUE);
-        assertThat(reads).as("one at a time").hasSize(1);
+        assertThat(reads).as("one read at a time").hasSize(1);
         assertThat(reads.getFirst().positions).containsExactly(8L, 24L);
         reads.getFirst().complete(500, 300);
 
@@ -88,7 +88,7 @@ class OldestMessageAgeTest {
         ages.oldestReadyMillis();
         reads.getFirst().complete(500);
         assertThat(ages.oldestReadyMillis()).isEqualTo(500);
-        assertThat(reads.get(1).positions).as("the one that failed is the last").containsExactly(24L, 16L);
+        assertThat(reads.get(1).positions).as("the failed read is retried last").containsExactly(24L, 16L);
         reads.get(1).complete(300);
         assertThat(ages.oldestReadyMillis()).isEqualTo(300);
         assertThat(reads.get(2).positions).containsExactly(16L);

@@ -229,7 +229,7 @@ class ChannelConsumeHandlerTest {
         ByteBuffer close = peer.expect(1, MethodId.CHANNEL_CLOSE).arguments();
         assertThat(close.getShort()).isEqualTo((short) 506);
         assertThat(RawFrame.shortString(close)).isEqualTo("Consuming too slow.");
-        assertThat(close.getInt()).as("no method of the client's").isZero();
+        assertThat(close.getInt()).as("not caused by a client method").isZero();
         assertThat(consumer.cancelled).isTrue();
         assertThat(held.outcome).isEqualTo(Outcome.REQUEUED);
     }
@@ -255,7 +255,7 @@ class ChannelConsumeHandlerTest {
         peer.send(RawFrames.ack(1, 1, false));
         peer.expectNothing();
         peer.send(RawFrames.ack(1, 3, true));
-        assertThat(second.outcome).as("up to a delivery that was taken back").isEqualTo(Outcome.ACCEPTED);
+        assertThat(second.outcome).as("ack up to a revoked delivery").isEqualTo(Outcome.ACCEPTED);
         peer.send(RawFrames.ack(1, 4, false));
         peer.expect(1, MethodId.CHANNEL_CLOSE);
     }
@@ -539,7 +539,7 @@ class ChannelConsumeHandlerTest {
         assertThat(first.outcome).isEqualTo(Outcome.ACCEPTED);
         assertThat(third.outcome).isEqualTo(Outcome.ACCEPTED);
         loop.run(peer.session::flushed);
-        assertThat(consumer.written).as("its window was given back before").isEmpty();
+        assertThat(consumer.written).as("the window was already released").isEmpty();
         peer.send(RawFrames.recoverAsync(1, false));
         peer.expectNothing();
     }

@@ -182,7 +182,7 @@ class ChannelPublishHandlerTest {
                 return;
             }
         }
-        throw new AssertionError("not refused");
+        throw new AssertionError("not rejected");
     }
 
     // ---- routing

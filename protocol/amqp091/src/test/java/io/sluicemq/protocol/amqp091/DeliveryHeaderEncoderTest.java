@@ -31,7 +31,7 @@ class DeliveryHeaderEncoderTest {
         RecordingDelivery delivery = delivery(StubBrokerSession.message("x", SENT));
         assertThat(DeliveryHeaderEncoder.of(delivery)).isSameAs(SENT);
         delivery.deliveryCount = 3;
-        assertThat(DeliveryHeaderEncoder.of(delivery)).as("a queue that does not count").isSameAs(SENT);
+        assertThat(DeliveryHeaderEncoder.of(delivery)).as("a queue without delivery counts").isSameAs(SENT);
         delivery.counted = true;
         delivery.deliveryCount = 0;
         assertThat(DeliveryHeaderEncoder.of(delivery)).as("a first delivery").isSameAs(SENT);

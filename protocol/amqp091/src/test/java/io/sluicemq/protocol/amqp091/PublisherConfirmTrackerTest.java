@@ -119,19 +119,19 @@ class PublisherConfirmTrackerTest {
                 TreeSet<Long> covered = multiple
                         ? new TreeSet<>(unanswered.headSet(sequence, true))
                         : new TreeSet<>(List.of(sequence));
-                assertThat(unanswered.containsAll(covered)).as("answered twice: %s", confirm).isTrue();
+                assertThat(unanswered.containsAll(covered)).as("confirmed twice: %s", confirm).isTrue();
                 covered.forEach(each -> assertThat(now).as(confirm).contains((int) (each - 1)));
                 unanswered.removeAll(covered);
                 multiples += multiple ? 1 : 0;
                 if (multiple) {
-                    assertThat(last).as("a run goes first").isZero();
+                    assertThat(last).as("a multiple confirm is sent first").isZero();
                 }
                 last = sequence;
             }
             assertThat(multiples).isLessThanOrEqualTo(1);
             assertThat(unanswered).hasSameSizeAs(open);
             if (now.contains((int) first - 1) && now.contains((int) first)) {
-                assertThat(multiples).as("the oldest ones go out together").isEqualTo(1);
+                assertThat(multiples).as("the oldest confirms are batched").isEqualTo(1);
             }
         }
         assertThat(unanswered).isEmpty();

@@ -75,7 +75,7 @@ final class IncomingDelivery extends Completion {
         suspended = arrived;
     }
 
-    /** If true, no outcome is sent any more. */
+    /** If true, no further outcome is sent. */
     boolean isSettled() {
         return settled;
     }

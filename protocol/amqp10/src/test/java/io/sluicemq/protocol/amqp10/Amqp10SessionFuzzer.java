@@ -138,7 +138,7 @@ public final class Amqp10SessionFuzzer {
         long unsettled = Math.max(0, now.unsettledMessages() - now.keptDeliveries());
         long left = now.connections() + now.channels() + now.consumers() + unsettled + now.parkedMessages();
         if (left > 0 || now.readyMessages() == 0 && now.messageBytes() > 0) {
-            throw new AssertionError("something is left: " + now);
+            throw new AssertionError("leaked resources: " + now);
         }
     }
 

@@ -366,9 +366,9 @@ class ResumableLinkRegistryTest {
         again.send(Amqp10TestPeer
                 .settle(Role.RECEIVER, 2, 2, new Modified().setUndeliverableHere(true).setDeliveryFailed(true))
                 .setSettled(false));
-        assertThat(again.frames()).as("its outcome is settled, and nothing comes").hasSize(1);
+        assertThat(again.frames()).as("settled, so nothing is redelivered").hasSize(1);
         again.send(Amqp10TestPeer.settle(Role.RECEIVER, 3, 3, new Modified()));
-        assertThat(texts(again.frames())).as("what it may have again").containsExactly("3");
+        assertThat(texts(again.frames())).as("redelivered messages").containsExactly("3");
         assertThat(lab.counters().readyMessages()).isEqualTo(3);
 
         Amqp10TestPeer other = Amqp10TestPeer.connected(lab, 1);

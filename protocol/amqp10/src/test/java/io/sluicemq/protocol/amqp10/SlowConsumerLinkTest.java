@@ -64,7 +64,7 @@ class SlowConsumerLinkTest {
 
         peer.attachReceiver(2, "q");
         peer.send(Amqp10TestPeer.credit(2, 0, 1));
-        assertThat(peer.expect(Transfer.class).getDeliveryId()).as("the third of the session").isEqualTo(2);
+        assertThat(peer.expect(Transfer.class).getDeliveryId()).as("the session's third delivery").isEqualTo(2);
     }
 
     @Test

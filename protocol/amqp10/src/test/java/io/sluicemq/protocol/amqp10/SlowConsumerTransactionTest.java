@@ -142,7 +142,7 @@ class SlowConsumerTransactionTest {
         peer.send(TransactionController.accept(transaction, 5, 5, true));
         peer.send(TransactionController.accept(transaction, 0, 0, true));
         awaitSlowConsumerDetach();
-        assertThat(unsettled()).as("the other link's").isEqualTo(1);
+        assertThat(unsettled()).as("the other link's delivery").isEqualTo(1);
         shouldBeRolledBack(controller.discharge(transaction, false));
         assertThat(ready()).isEqualTo(6);
         assertThat(unsettled()).isZero();

@@ -353,7 +353,7 @@ class ConsoleTest {
         assertThat(browser.eval("[...document.querySelectorAll('.chart > svg')].map(each => new Set("
                 + "[...each.querySelectorAll('.grid text')].map(text => parseFloat(text.textContent))"
                 + ".map((level, i, all) => level - (all[i - 1] ?? 2 * level - all[i + 1]))).size)").toString())
-                .as("how many different steps each chart has").isEqualTo("[1,1]");
+                .as("distinct steps per chart").isEqualTo("[1,1]");
         awaitText("14 blocked");
     }
 
@@ -442,7 +442,7 @@ class ConsoleTest {
             long begun = System.nanoTime();
             go("queues?vhost=other");
             awaitText("1–50 of 10,000 queues");
-            assertThat(Duration.ofNanos(System.nanoTime() - begun)).as("until rows were there").isLessThan(TIMEOUT);
+            assertThat(Duration.ofNanos(System.nanoTime() - begun)).as("time to render rows").isLessThan(TIMEOUT);
             assertThat(browser.eval("document.querySelectorAll('tbody tr').length").asInt()).isEqualTo(50);
             click("Ready");
             until("document.querySelector('tbody tr')?.innerText.includes('many.07777')");
@@ -484,7 +484,7 @@ class ConsoleTest {
         assertThat(browser.eval("[...document.querySelectorAll('.map a')].filter(each => "
                 + "each.querySelector('.label').getBBox().width > each.querySelector('.box').getBBox().width - 20).length")
                 .asInt())
-                .as("names that are cut by their boxes").isZero();
+                .as("clipped names").isZero();
 
         assertThat(browser.eval("document.querySelectorAll('main img').length").asInt()).isZero();
     }

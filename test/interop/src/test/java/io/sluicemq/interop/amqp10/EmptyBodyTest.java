@@ -32,7 +32,7 @@ import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Missing and empty bodies, sent as raw frames because JMS libraries do not produce them. */
-@DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "needs a broker that it may restart")
+@DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "restarts the broker")
 class EmptyBodyTest {
 
     private static final List<List<Section<?>>> BODIES = List.of(

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** No-local on a durable subscription, with paging and across a restart. */
 @Timeout(60)
-@DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "starts its broker twice")
+@DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "restarts the broker")
 class JmsNoLocalTest {
 
     private static final Topic TOPIC = new JmsTopic("stocks");

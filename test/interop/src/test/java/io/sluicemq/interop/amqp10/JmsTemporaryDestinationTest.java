@@ -124,7 +124,7 @@ class JmsTemporaryDestinationTest {
         assertThat(lab.counters().queues()).isEqualTo(before + 1);
         assertThatThrownBy(() -> send(session, deleted, "m")).isInstanceOf(JMSException.class);
         session.close();
-        assertThat(lab.counters().queues()).as("it is the connection's").isEqualTo(before + 1);
+        assertThat(lab.counters().queues()).as("owned by the connection").isEqualTo(before + 1);
         TemporaryTopic topic = connection.createSession().createTemporaryTopic();
         assertThat(lab.exchangeExists(topic.getTopicName())).isTrue();
         connection.close();

@@ -34,7 +34,7 @@ import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Rejected and aborted large durable messages leave nothing in memory or on disk. */
-@DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "needs a broker that it may restart")
+@DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "restarts the broker")
 class RejectedLargeMessageTest {
 
     private static final int BYTES = 10 << 20;

@@ -214,7 +214,7 @@ class AddressFullPolicyInteropTest {
         lab.send(one, "by name");
 
         assertThat(lab.take(one)).hasSize(21);
-        assertThat(confirms.ackedCount()).as("they are still in the other queue").isZero();
+        assertThat(confirms.ackedCount()).as("the messages remain in the other queue").isZero();
         assertThat(lab.take(two)).hasSizeGreaterThanOrEqualTo(20);
 
         assertThat(confirms.acked(5)).hasSize(5);

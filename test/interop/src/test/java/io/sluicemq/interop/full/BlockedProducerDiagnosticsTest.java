@@ -29,7 +29,7 @@ import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs {@code sluicemq why} and {@code sluicemq reload} against a broker process with blocked producers. */
-@DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "needs a broker's process of its own")
+@DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "needs a dedicated broker process")
 class BlockedProducerDiagnosticsTest {
 
     private static final Pattern READY = Pattern.compile("SluiceMQ ready in .* amqp://127\\.0\\.0\\.1:(\\d+) .*");

@@ -92,12 +92,12 @@ class BlockedPublisherTest {
         CompletableFuture<Void> closing = inBackground(channel::close);
 
         assertThat(sender.failure()).isInstanceOf(AlreadyClosedException.class);
-        assertThat(closing).as("the answer waits for what is parked").isNotDone();
+        assertThat(closing).as("the response waits for parked publishes").isNotDone();
         List<Integer> numbers = drain(lab, sender.sent());
         closing.get(10, TimeUnit.SECONDS);
         BackgroundPublisher.shouldBeNumbers(numbers, 0, sender.sent());
         Channel again = connection.createChannel(7);
-        assertThat(again).as("the number can be used again").isNotNull();
+        assertThat(again).as("the channel number is reusable").isNotNull();
         again.basicPublish("", full, null, BackgroundPublisher.body(0, 10));
         InteropFixture.until("it is there", () -> lab.depth(full) == 1);
     }
@@ -111,7 +111,7 @@ class BlockedPublisherTest {
         CompletableFuture<Void> closing = inBackground(connection::close);
 
         InteropFixture.until("it is being closed", () -> !connection.isOpen());
-        assertThat(closing).as("the answer waits for what is parked").isNotDone();
+        assertThat(closing).as("the response waits for parked publishes").isNotDone();
         List<Integer> numbers = drain(lab, sender.sent());
         closing.get(10, TimeUnit.SECONDS);
         assertThat(sender.failure()).isInstanceOf(AlreadyClosedException.class);
@@ -204,7 +204,7 @@ class BlockedPublisherTest {
         lab.awaitParked(1); // the commit
         assertThat(lab.depth(full)).isEqualTo(8);
         assertThat(commit).isNotDone();
-        assertThat(lab.channel().basicGet(full, true)).as("room for less than all").isNotNull();
+        assertThat(lab.channel().basicGet(full, true)).as("frees part of the needed capacity").isNotNull();
         assertThat(lab.depth(full)).isEqualTo(7);
 
         List<Integer> numbers = drain(lab, 15);

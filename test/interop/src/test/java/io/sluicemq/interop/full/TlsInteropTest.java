@@ -39,7 +39,7 @@ import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /** TLS clients with and without a client certificate. */
-@DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "needs a broker with TLS of its own")
+@DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "needs a dedicated TLS broker")
 class TlsInteropTest {
 
     private static final int WAIT_SECONDS = 20;
@@ -163,7 +163,7 @@ class TlsInteropTest {
             byte[] next = arrived.poll(WAIT_SECONDS, TimeUnit.SECONDS);
             assertThat(next).isNotNull();
             if (!Arrays.equals(next, body)) {
-                throw new AssertionError("message " + i + " is not what was sent");
+                throw new AssertionError("message " + i + " is corrupt");
             }
         }
     }

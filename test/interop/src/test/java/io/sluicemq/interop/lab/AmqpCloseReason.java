@@ -31,9 +31,9 @@ public record AmqpCloseReason(boolean connection, int code, String text, String 
                     return of(signal);
                 }
             }
-            throw new AssertionError("Failed, but not by a close", e);
+            throw new AssertionError("the failure was not an AMQP close", e);
         }
-        throw new AssertionError("Was not refused");
+        throw new AssertionError("the operation was not rejected");
     }
 
     /** Runs an asynchronous operation and waits for the channel or connection to close. */
@@ -44,7 +44,7 @@ public record AmqpCloseReason(boolean connection, int code, String text, String 
             attempt.run();
             return of(closed.get(5, TimeUnit.SECONDS));
         } catch (Exception e) {
-            throw new AssertionError("Was not closed", e);
+            throw new AssertionError("no close was received", e);
         }
     }
 

@@ -109,7 +109,7 @@ public final class BackgroundPublisher {
         } catch (ExecutionException e) {
             return e.getCause();
         }
-        throw new AssertionError("has not failed");
+        throw new AssertionError("the publisher has not failed");
     }
 
     /** Asserts that the numbers run from {@code from}, inclusive, to {@code to}, exclusive. */

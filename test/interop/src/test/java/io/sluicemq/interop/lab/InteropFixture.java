@@ -432,10 +432,10 @@ public final class InteropFixture {
         await().pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(5)).atMost(Duration.ofSeconds(5))
                 .untilAsserted(() -> {
                     BrokerResourceCounts left = BrokerResourceCounts.of(embedded.counters());
-                    assertThat(left.isWithin(before)).as("left %s, of which there was %s before", left, before)
+                    assertThat(left.isWithin(before)).as("resources after the test: %s, before: %s", left, before)
                             .isTrue();
                 });
-        assertThat(embedded.failedTasks()).as("tasks that failed by a defect").isZero();
+        assertThat(embedded.failedTasks()).as("failed event loop tasks").isZero();
         assertThat(embedded.log().takeLines()).as("the broker's log above INFO")
                 .noneMatch(BrokerWarningLog.Line::trace);
     }

@@ -140,7 +140,7 @@ class BlockedJmsProducerTest {
             drain(connect(lab), name, messages);
 
             sending.get(10, TimeUnit.SECONDS);
-            assertThat(gaps).as("some sends took long, and none the client's limit")
+            assertThat(gaps).as("some sends blocked, but none reached the client timeout")
                     .anyMatch(nanos -> nanos > Duration.ofSeconds(20).toNanos())
                     .allMatch(nanos -> nanos < CLIENT_LIMIT.toNanos());
             assertThat(problems).isEmpty();

@@ -315,7 +315,7 @@ class QpidJmsTest {
         await().atMost(Duration.ofSeconds(5)).until(() -> lab.depth(name) == 1);
         GetResponse left = lab.take(name).getFirst();
         assertThat(InteropFixture.text(left)).isEqualTo("long");
-        assertThat(Long.parseLong(left.getProps().getExpiration())).as("as the sender wrote it")
+        assertThat(Long.parseLong(left.getProps().getExpiration())).as("expiration is unchanged")
                 .isGreaterThan(System.currentTimeMillis());
     }
 

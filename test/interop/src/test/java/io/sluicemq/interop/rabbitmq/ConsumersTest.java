@@ -144,7 +144,7 @@ class ConsumersTest {
         Channel channel = lab.channel();
         channel.basicQos(1);
         DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, true);
-        assertThat(mailbox.bodies(20)).as("prefetch does not count them")
+        assertThat(mailbox.bodies(20)).as("prefetch does not apply")
                 .containsExactly(InteropFixture.numbers(1, 20));
         channel.close();
         assertThat(lab.drain(queue)).isEmpty();
@@ -211,7 +211,7 @@ class ConsumersTest {
         assertThat(first.bodies(3)).containsExactly("1", "2", "3");
         assertThat(second.size() + third.size()).isZero();
         first.getChannel().close();
-        assertThat(second.bodies(3)).as("what the first has held").containsExactly("1", "2", "3");
+        assertThat(second.bodies(3)).as("the first consumer's unacked messages").containsExactly("1", "2", "3");
         lab.send(queue, "4");
         assertThat(second.bodies(1)).containsExactly("4");
         assertThat(third.size()).isZero();

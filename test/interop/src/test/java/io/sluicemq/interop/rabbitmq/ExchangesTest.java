@@ -174,7 +174,7 @@ class ExchangesTest {
         Channel channel = lab.channel();
         AmqpCloseReason.of(() -> channel.exchangeDeclarePassive("nowhere"))
                 .shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no exchange 'nowhere' in vhost '/'", "40.10"));
-        assertThat(lab.channel().isOpen()).as("the connection lives").isTrue();
+        assertThat(lab.channel().isOpen()).as("the connection stays open").isTrue();
     }
 
     @Test
@@ -243,7 +243,7 @@ class ExchangesTest {
         Channel channel = lab.channel();
         String exchange = lab.deleteExchangeAfterTest(lab.name("fleeting"));
         channel.exchangeDeclare(exchange, "fanout", false, true, null);
-        assertThat(lab.exchangeExists(exchange)).as("lives until it was bound").isTrue();
+        assertThat(lab.exchangeExists(exchange)).as("not auto-deleted before its first binding").isTrue();
         String one = lab.boundQueue(exchange, "");
         String two = lab.boundQueue(exchange, "");
         channel.queueUnbind(one, exchange, "");

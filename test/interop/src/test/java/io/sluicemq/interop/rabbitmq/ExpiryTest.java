@@ -60,7 +60,7 @@ class ExpiryTest {
         lab.send(queue, expiration("60000"), "long");
         Delivery expired = mailbox.next();
         assertThat(DeliveryRecorder.text(expired)).isEqualTo("short");
-        assertThat(expired.getProperties().getExpiration()).as("or it would expire again").isNull();
+        assertThat(expired.getProperties().getExpiration()).as("cleared to prevent a second expiry").isNull();
         List<GetResponse> left = lab.take(queue);
         assertThat(left).hasSize(1);
         assertThat(left.getFirst().getProps().getExpiration()).isEqualTo("60000");

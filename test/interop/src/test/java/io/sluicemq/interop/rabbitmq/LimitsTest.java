@@ -26,7 +26,7 @@ import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 
 /** Limits, virtual hosts, users and shutdown, each on a specially configured broker. */
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
-        disabledReason = "needs brokers with settings of their own")
+        disabledReason = "needs custom broker settings")
 class LimitsTest {
 
     @Test

@@ -57,7 +57,7 @@ class QueueLimitsTest {
         assertThat(lab.depth(queue)).isEqualTo(2);
         channel.basicReject(one.getEnvelope().getDeliveryTag(), true);
         channel.close();
-        assertThat(lab.drain(queue)).as("what comes back to the head is the first to be dropped")
+        assertThat(lab.drain(queue)).as("messages requeued at the head are dropped first")
                 .containsExactly("3", "4");
     }
 
@@ -99,7 +99,7 @@ class QueueLimitsTest {
         channel.basicPublish("", queue, null, bytes("2"));
         ConfirmRecorder confirms = ConfirmRecorder.on(channel);
         channel.basicPublish("", queue, null, bytes("3"));
-        assertThat(confirms.nacked(1)).as("by then the others have come, too").containsExactly(1L);
+        assertThat(confirms.nacked(1)).as("the other confirms have also arrived").containsExactly(1L);
         assertThat(lab.drain(queue)).containsExactly("1");
     }
 

@@ -46,7 +46,7 @@ class QueuesTest {
         consuming.basicQos(1);
         InteropFixture.consume(consuming, queue, false).next();
         AMQP.Queue.DeclareOk later = channel.queueDeclarePassive(queue);
-        assertThat(later.getMessageCount()).as("ready ones only").isEqualTo(1);
+        assertThat(later.getMessageCount()).as("ready messages only").isEqualTo(1);
         assertThat(later.getConsumerCount()).isEqualTo(1);
         AMQP.Queue.DeclareOk again = channel.queueDeclare(queue, false, false, false, null);
         assertThat(again.getMessageCount()).isEqualTo(1);
@@ -109,7 +109,8 @@ class QueuesTest {
         Channel consuming = lab.channel();
         AmqpCloseReason.of(() -> consuming.basicConsume("nothing", new DeliveryRecorder(consuming)))
                 .shouldBe(AmqpCloseReason.channel(404, "NOT_FOUND - no queue 'nothing' in vhost '/'", "60.20"));
-        assertThat(lab.channel().queueDelete("nothing").getMessageCount()).as("deleting nothing is done").isZero();
+        assertThat(lab.channel().queueDelete("nothing").getMessageCount())
+                .as("deleting a missing queue succeeds").isZero();
     }
 
     @ParameterizedTest
@@ -250,7 +251,7 @@ class QueuesTest {
         Channel second = owner.createChannel();
         assertThat(InteropFixture.text(second.basicGet(queue, true))).isEqualTo("others may publish");
         owner.close();
-        assertThat(lab.queueExists(queue)).as("gone when close-ok has come").isFalse();
+        assertThat(lab.queueExists(queue)).as("deleted before close-ok").isFalse();
     }
 
     @Test
@@ -285,7 +286,7 @@ class QueuesTest {
         String unused = lab.deleteAfterTest(lab.name("unused"));
         channel.queueDeclare(unused, false, false, true, null);
         channel.basicGet(unused, true);
-        assertThat(lab.queueExists(unused)).as("lives until it had a consumer").isTrue();
+        assertThat(lab.queueExists(unused)).as("not auto-deleted before its first consumer").isTrue();
     }
 
     @Test
@@ -307,7 +308,7 @@ class QueuesTest {
         channel.queueDeclare(watched, true, false, false, table("x-expires", 400));
         await().pollInterval(Duration.ofMillis(50)).during(Duration.ofMillis(800)).atMost(Duration.ofSeconds(3))
                 .until(() -> channel.basicGet(watched, true) == null);
-        assertThat(lab.queueExists(watched)).as("each get is use").isTrue();
+        assertThat(lab.queueExists(watched)).as("each get resets the expiry").isTrue();
         channel.queueDelete(watched);
     }
 
@@ -344,7 +345,7 @@ class QueuesTest {
                 .shouldBe(
                         AmqpCloseReason.channel(406, "PRECONDITION_FAILED - queue '" + queue + "' in vhost '/' in use",
                                 "50.40"));
-        assertThat(lab.channel().queueDelete(queue).getMessageCount()).as("ready ones").isEqualTo(1);
+        assertThat(lab.channel().queueDelete(queue).getMessageCount()).as("ready messages").isEqualTo(1);
         mailbox.shouldBeCancelled();
         assertThat(lab.queueExists(queue)).isFalse();
         String idle = lab.queue();
@@ -358,7 +359,7 @@ class QueuesTest {
         lab.bind(queue, "amq.direct", queue);
         lab.bind(queue, "amq.direct", queue);
         lab.publish("amq.direct", queue, "1");
-        assertThat(lab.drain(queue)).as("bound twice is bound").containsExactly("1");
+        assertThat(lab.drain(queue)).as("binding is idempotent").containsExactly("1");
         Channel channel = lab.channel();
         channel.queueDelete(queue);
         channel.queueDeclare(queue, true, false, false, null);

@@ -414,7 +414,7 @@ class FlowControlRegressionTest {
 
         if (target == Target.BLOCK) {
             InteropFixture.until("the target is full", () -> lab.depth(dead) == limit);
-            assertThat(lab.address(queue).usedMessages()).as("what waits counts where it died")
+            assertThat(lab.address(queue).usedMessages()).as("charged to the source queue while blocked")
                     .isEqualTo(messages - limit);
             List<String> letters = new ArrayList<>();
             DeliveryRecorder letterbox = InteropFixture.consume(lab.channel(), dead, true);

@@ -122,7 +122,7 @@ class RoutingRegressionTest {
         assertThat(delivery.getEnvelope().getRoutingKey()).isEqualTo(key);
         Channel tooLong = lab.channel();
         assertThatThrownBy(() -> tooLong.basicPublish(exchange, key + "x", null, bytes("m")))
-                .as("what the client itself refuses").isInstanceOf(IllegalArgumentException.class);
+                .as("rejected by the client library").isInstanceOf(IllegalArgumentException.class);
         String longest = lab.deleteAfterTest(name + "q".repeat(255 - name.length()));
         assertThat(channel.queueDeclare(longest, false, false, false, null).getQueue()).isEqualTo(longest);
     }

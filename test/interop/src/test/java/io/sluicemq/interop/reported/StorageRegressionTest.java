@@ -193,7 +193,7 @@ class StorageRegressionTest {
             publish(channel, "", "orders", 91, 92, left - beside / 8 * 8 + 16);
             publish(channel, "", "orders", 92, 93, 1_000);
             byte[] bytes = Files.readAllBytes(file);
-            assertThat(bytes[SEGMENT_BYTES - SEAL_BYTES]).as("the seal's length: where the file is full")
+            assertThat(bytes[SEGMENT_BYTES - SEAL_BYTES]).as("seal length at the end of a full segment")
                     .isEqualTo((byte) 20);
 
             take(InteropFixture.at(broker), "orders", 0, 93);

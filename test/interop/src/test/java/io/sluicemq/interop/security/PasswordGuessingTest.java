@@ -53,7 +53,7 @@ class PasswordGuessingTest {
             assertThatThrownBy(() -> broker.rabbit(SecuredBroker.ANN, guess).newConnection())
                     .isInstanceOf(AuthenticationFailureException.class);
         }
-        assertThatThrownBy(() -> broker.rabbit(SecuredBroker.ANN)).as("the right one is found too late")
+        assertThatThrownBy(() -> broker.rabbit(SecuredBroker.ANN)).as("even the correct password fails")
                 .isInstanceOf(AuthenticationFailureException.class);
         assertThatThrownBy(() -> broker.jms(SecuredBroker.ANN)).isInstanceOf(JMSSecurityException.class);
         try (Connection known = broker.rabbit(SecuredBroker.BOSS)) {

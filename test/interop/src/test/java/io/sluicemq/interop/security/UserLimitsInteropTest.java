@@ -152,7 +152,7 @@ class UserLimitsInteropTest {
         try {
             producer.send(bytes(session, 2_001));
         } catch (JMSException e) {
-            assertThat(e).as("what a client that waits would get")
+            assertThat(e).as("the error seen by a waiting client")
                     .hasMessageContaining("exceeds the size limit of 1000 bytes");
         }
         assertThatThrownBy(session::commit).isInstanceOf(TransactionRolledBackException.class)

@@ -93,7 +93,7 @@ final class RabbitMqSubscriber implements TestTopicSubscriber {
         AMQP.Channel.Close close = (AMQP.Channel.Close) signal.getReason();
         assertThat(close.getReplyCode()).isEqualTo(506);
         assertThat(close.getReplyText()).isEqualTo("Consuming too slow.");
-        assertThat(close.getClassId()).as("no method is blamed").isZero();
+        assertThat(close.getClassId()).as("the close names no method").isZero();
         assertThat(close.getMethodId()).isZero();
         assertThatThrownBy(() -> {
             if (mode == Mode.TRANSACTED) {

@@ -42,7 +42,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Execution(ExecutionMode.CONCURRENT)
 @Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
-        disabledReason = "needs a broker that is set up for it")
+        disabledReason = "needs custom broker settings")
 class SlowConsumerDisconnectScopeTest {
 
     private SlowConsumerInteropFixture fixture;

@@ -145,7 +145,7 @@ class SlowConsumerInteropTest {
             assertThat(sleeper.cancels.poll(15, TimeUnit.SECONDS)).isEqualTo(tag);
             channel.basicAck(1, true);
             assertThat(channel.queueDeclarePassive(queue).getMessageCount())
-                    .as("a durable subscription, with what the consumer had").isEqualTo(COUNT + 1);
+                    .as("a durable subscription keeps unsettled messages").isEqualTo(COUNT + 1);
             assertThat(channel.isOpen()).isTrue();
             connection.close();
         }

@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Execution(ExecutionMode.CONCURRENT)
 @Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
-        disabledReason = "needs a broker that is set up for it")
+        disabledReason = "needs custom broker settings")
 class SlowConsumerMatrixTest {
 
     private static final int THRESHOLD = 10;
@@ -119,7 +119,7 @@ class SlowConsumerMatrixTest {
             slow.close();
             List<Integer> left = lab.drain(slow.queue()).stream().map(Integer::valueOf).toList();
             assertThat(left).containsExactlyElementsOf(numbers(left.getFirst(), feed.published()));
-            assertThat(left.getFirst()).as("the first that %s %s has not dealt with", client, mode)
+            assertThat(left.getFirst()).as("first message not consumed by %s %s", client, mode)
                     .isIn(firstLeft(client, mode, scope));
             slow.unsubscribe();
         } else {

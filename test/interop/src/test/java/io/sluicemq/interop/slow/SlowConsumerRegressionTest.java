@@ -37,7 +37,7 @@ import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 /** Regression tests for slow consumer detection: false negatives, false positives and logging. */
 @Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
-        disabledReason = "needs a broker that is set up for it")
+        disabledReason = "needs custom broker settings")
 class SlowConsumerRegressionTest {
 
     private static final Duration PERIOD = Duration.ofMillis(200);
@@ -202,7 +202,7 @@ class SlowConsumerRegressionTest {
             InteropFixture.until("the slow consumer is reported",
                     () -> lines(log, queue, "Slow consumer detected") > 0);
             sentinels.awaitChecks();
-            assertThat(lines(log, queue, "Slow consumer detected")).as("once an episode").isEqualTo(1);
+            assertThat(lines(log, queue, "Slow consumer detected")).as("once per episode").isEqualTo(1);
             String line =
                     log.messages(Level.WARN).stream().filter(each -> each.contains(queue)).findFirst().orElseThrow();
             int port = ((com.rabbitmq.client.impl.AMQConnection) connection).getLocalPort();
@@ -218,7 +218,7 @@ class SlowConsumerRegressionTest {
             List<Delivery> all = InteropFixture.consume(next, queue, false).next(20);
             next.basicAck(all.getLast().getEnvelope().getDeliveryTag(), true);
             sentinels.awaitChecks();
-            assertThat(lines(log, queue, "Slow consumer detected")).as("nobody is slow now").isEqualTo(1);
+            assertThat(lines(log, queue, "Slow consumer detected")).as("no new slow consumer").isEqualTo(1);
             next.exchangeDeclarePassive("amq.direct");
         }
     }

@@ -105,7 +105,7 @@ final class ExternalClientProcess implements AutoCloseable {
     /** Waits for the next output line and checks its prefix. */
     String awaitLine(String beginning) throws Exception {
         String line = lines.poll(TIMEOUT_SECONDS, TimeUnit.SECONDS);
-        assertThat(line).as("a line of %s; it has ended: %s", command, ended()).startsWith(beginning);
+        assertThat(line).as("output line of %s; exited: %s", command, ended()).startsWith(beginning);
         return line;
     }
 
@@ -123,17 +123,17 @@ final class ExternalClientProcess implements AutoCloseable {
             process.destroyForcibly();
         }
         String printed = output.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
-        assertThat(ended).as("%s has not ended in %s s, and has printed: %s", command, TIMEOUT_SECONDS, printed)
+        assertThat(ended).as("%s did not exit in %s s; output: %s", command, TIMEOUT_SECONDS, printed)
                 .isTrue();
-        assertThat(process.exitValue()).as("exit code of %s, which has printed: %s", command, printed).isZero();
+        assertThat(process.exitValue()).as("exit code of %s; output: %s", command, printed).isZero();
         return printed;
     }
 
     /** Waits for a non-zero exit code and returns the output. */
     String joinFailed() throws Exception {
-        assertThat(process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)).as("%s ends", command).isTrue();
+        assertThat(process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)).as("%s exits", command).isTrue();
         String printed = output.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
-        assertThat(process.exitValue()).as("exit code of %s, which has printed: %s", command, printed).isNotZero();
+        assertThat(process.exitValue()).as("exit code of %s; output: %s", command, printed).isNotZero();
         return printed;
     }
 

@@ -1,5 +1,5 @@
-// An application on Node.js whose queue is full: what amqplib tells it, and that nothing is lost. The first failed
-// expectation ends it with a stack trace. Its caller makes room when it says that it waits.
+// Checks amqplib's notifications on a full queue, and that no message is lost. Exits with a stack trace on the first
+// failed assertion. The calling test frees capacity when this script reports that it is blocked.
 'use strict';
 
 const assert = require('node:assert');
@@ -24,7 +24,7 @@ async function connect(events) {
   return connection;
 }
 
-// Waits for a condition that events of the connection make true.
+// Waits until connection events make the condition true.
 async function until(condition) {
   while (!condition()) {
     await new Promise((resolve) => setTimeout(resolve, 20));
@@ -32,7 +32,7 @@ async function until(condition) {
 }
 
 const modes = {
-  // Confirms stay out until there is room; a consumer of the same connection makes it.
+  // Confirms are delayed until a consumer on the same connection frees capacity.
   async confirmed() {
     const events = [];
     const connection = await connect(events);
@@ -51,11 +51,11 @@ const modes = {
     await until(() => taken.length === count);
     assert.deepStrictEqual(taken, [...Array(count).keys()]);
     assert.deepStrictEqual(events, []);
-    await consuming.close(); // behind its acknowledgements, which connection.close() may pass
+    await consuming.close(); // ordered after the acknowledgements, which connection.close() may overtake
     await connection.close();
   },
 
-  // Goes on publishing without confirms, whatever publish() returns; it is read no more and told so once.
+  // Publishes without confirms, ignoring publish()'s result. The broker stops reading and notifies the client once.
   async unconfirmed() {
     const events = [];
     const connection = await connect(events);
@@ -68,7 +68,7 @@ const modes = {
     }
     await until(() => events.length === 1);
     say(`published ${number}`);
-    // What another channel asks for is behind what was published before, and comes through by slices.
+    // Another channel's request follows the earlier publishes, which the broker reads in slices.
     await other.checkQueue(free);
     say('another channel');
     await until(() => events.length >= 2 && events.length % 2 === 0);
@@ -78,7 +78,7 @@ const modes = {
     await connection.close();
   },
 
-  // The address refuses.
+  // The full address rejects publishes.
   async failing() {
     const connection = await connect([]);
     const confirming = await connection.createConfirmChannel();
@@ -102,7 +102,7 @@ const modes = {
     await connection.close();
   },
 
-  // Publishes more than may wait, to an address that closes the channels of such producers.
+  // Exceeds the limit on parked publishes, on an address that then closes the producer's channel.
   async uncooperative() {
     const connection = await connect([]);
     const plain = await connection.createChannel();

@@ -1,4 +1,4 @@
-"""What applications in Python do with pika, in one go; the first failed expectation ends it with a traceback."""
+"""Exercises common pika operations. Exits with a traceback on the first failed assertion."""
 
 import sys
 import uuid
@@ -46,7 +46,7 @@ expect(method.routing_key, "a.b")
 expect(method.exchange, name)
 expect(channel.basic_get(private)[0], None)
 
-# consume, acknowledge, refuse
+# consume, acknowledge, reject
 for number in range(2, 51):
     channel.basic_publish(name, "a.b", str(number).encode())
 channel.basic_qos(prefetch_count=10)
@@ -70,7 +70,7 @@ large = bytes(range(256)) * 8000
 channel.basic_publish("", name, large)
 expect(channel.basic_get(name, auto_ack=True)[2], large)
 
-# a transaction on a channel of its own
+# a transaction on a separate channel
 transacted = connection.channel()
 transacted.tx_select()
 transacted.basic_publish("", name, b"rolled back")
@@ -80,7 +80,7 @@ transacted.tx_commit()
 expect(channel.basic_get(name, auto_ack=True)[2], b"committed")
 transacted.close()
 
-# an error ends a channel and leaves the connection
+# an error closes the channel but not the connection
 failing = connection.channel()
 try:
     failing.queue_declare(queue="nothing-" + name, passive=True)
@@ -89,7 +89,7 @@ except pika.exceptions.ChannelClosedByBroker as error:
     expect(error.reply_code, 404)
     expect(error.reply_text, "NOT_FOUND - no queue 'nothing-%s' in vhost '/'" % name)
 
-# replies without a queue
+# direct reply-to
 replies = []
 channel.basic_consume("amq.rabbitmq.reply-to", lambda c, m, p, b: replies.append(b), auto_ack=True)
 channel.basic_publish("", name, b"question", pika.BasicProperties(reply_to="amq.rabbitmq.reply-to"))

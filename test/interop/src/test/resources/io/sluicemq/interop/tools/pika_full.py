@@ -1,5 +1,5 @@
-"""An application in Python whose queue is full: what pika tells it, and that nothing is lost. The first failed expectation ends
-it with a traceback. Its caller makes room when it says that it waits."""
+"""Checks pika's notifications on a full queue, and that no message is lost. Exits with a traceback on the first
+failed assertion. The calling test frees capacity when this script reports that it is blocked."""
 
 import sys
 import time
@@ -27,8 +27,8 @@ def say(word):
 
 
 def confirmed():
-    """Each publish waits for its confirm; a consumer of the same connection makes room. It takes without acknowledgement, as its
-    callback could acknowledge nothing while this thread is in basic_publish."""
+    """Each publish waits for its confirm; a consumer on the same connection frees capacity. The consumer uses
+    auto-ack because its callback cannot acknowledge while this thread is in basic_publish."""
     connection = pika.BlockingConnection(parameters)
     taken = []
     connection.channel().basic_consume(queue, lambda c, m, p, content: taken.append(int(content.split(b":")[0])),
@@ -44,7 +44,7 @@ def confirmed():
 
 
 def unconfirmed():
-    """Goes on publishing; its connection is read no more, and it is told so once. Heartbeats and another channel go on."""
+    """Publishes until the broker stops reading and notifies once. Heartbeats and another channel still work."""
     told = []
 
     def started(connection, method):
@@ -60,7 +60,7 @@ def unconfirmed():
         channel.basic_publish("", queue, body(number))
         connection.process_data_events(time_limit=0)
         number += 1
-    # Longer than either side goes without hearing of the other one, and another channel is used meanwhile.
+    # Outlast the heartbeat timeout of both peers while using another channel.
     begun = time.monotonic()
     other = connection.channel()
     while time.monotonic() - begun < 3:
@@ -81,7 +81,7 @@ def unconfirmed():
 
 
 def failing():
-    """The address refuses."""
+    """The full address rejects publishes."""
     connection = pika.BlockingConnection(parameters)
     channel = connection.channel()
     channel.confirm_delivery()
@@ -105,13 +105,13 @@ def failing():
 
 
 def uncooperative():
-    """Publishes more than may wait, to an address that closes the channels of such producers."""
+    """Exceeds the limit on parked publishes, on an address that then closes the producer's channel."""
     connection = pika.BlockingConnection(parameters)
     channel = connection.channel()
     try:
         for number in range(count):
             channel.basic_publish("", queue, body(number))
-            # Answered, though the publish waits: that is when a close is noticed.
+            # This call gets a response while the publish is blocked, so pika can detect a close.
             channel.queue_declare(queue=free, passive=True)
         raise AssertionError("was not closed")
     except pika.exceptions.ChannelClosedByBroker as error:

@@ -1,5 +1,5 @@
-# What an application in Python does with Qpid Proton 0.37: the blocking API, then the events of the container.
-# Arguments: URL of the broker, a queue, a queue that blocks when 5 messages are in it, a queue that fails then.
+# Exercises Qpid Proton 0.37: the blocking API, then the event-driven container API.
+# Arguments: broker URL, a queue, a queue that blocks at 5 messages, a queue that rejects at 5 messages.
 import sys
 
 from proton import Delivery, Message, Timeout
@@ -21,7 +21,7 @@ connection = BlockingConnection(url, timeout=15)
 
 
 def told():
-    """What was said before has arrived: Proton may send credit before outcomes."""
+    """Waits until the broker has received earlier frames: Proton may send credit before outcomes."""
     connection.create_sender(queue, name="told").close()
 
 
@@ -65,7 +65,7 @@ for i in range(4, 20, 2):
     check(receiver.receive().id == i, "in order")
     receiver.accept()
 
-# Drain: all there is, and an answer.
+# Drain: all available messages, then the drain response.
 for i in range(5):
     sender.send(Message(body=i))
 drained = 0
@@ -78,7 +78,7 @@ while receiver.fetcher.has_message:
 check(drained == 5, "drained %d" % drained)
 receiver.close()
 
-# Request and reply, over a queue of the client's own.
+# Request and reply over a temporary queue.
 replies = connection.create_receiver(None, dynamic=True)
 address = replies.link.remote_source.address
 check(address, "a dynamic address")
@@ -92,7 +92,7 @@ replies.accept()
 check((answer.body, answer.correlation_id) == ("answer", "c1"), answer)
 requests.close()
 
-# A full address: the sender that waits for room times out, in order; the connection's others go on.
+# A full address: the blocked sender times out, order is kept, and the connection's other links continue.
 blocked = connection.create_sender(full)
 sent = 0
 try:
@@ -109,7 +109,7 @@ check(other.receive().body == "past", "another link")
 other.accept()
 other.close()
 
-# An address that fails.
+# An address with the fail policy.
 fails = connection.create_sender(failing)
 for i in range(5):
     fails.send(Message(body=i))
@@ -127,10 +127,10 @@ except LinkDetached as e:
 connection.close()
 
 
-# ---- transactions, by events
+# ---- transactions, event-driven
 
 class Transacted(MessagingHandler, TransactionHandler):
-    """Sends three in a transaction that is aborted, three in one that is committed, and takes these in a third."""
+    """Sends three messages and aborts, sends three and commits, then consumes those in a third transaction."""
 
     def __init__(self):
         super().__init__(prefetch=0, auto_accept=False)
@@ -158,7 +158,7 @@ class Transacted(MessagingHandler, TransactionHandler):
         self.send()
 
     def send(self):
-        # What waits for credit would come behind the end of its transaction.
+        # A message waiting for credit would be sent after its transaction ends.
         while self.transaction and self.sent < 3 and self.sender.credit:
             self.transaction.send(self.sender, Message(body="%d.%d" % (self.round, self.sent)))
             self.sent += 1
@@ -198,10 +198,10 @@ Container(transacted).run()
 check(transacted.received == ["1.0", "1.1", "1.2"], transacted.received)
 
 
-# ---- windows of credit, by events
+# ---- credit windows, event-driven
 
 class Window(MessagingHandler):
-    """Has 3000 messages on their way with a prefetch of 10."""
+    """Transfers 3000 messages with a prefetch of 10."""
 
     def __init__(self):
         super().__init__(prefetch=10)

@@ -1,5 +1,5 @@
-// What an application on Node.js does with rhea 3. Arguments: host, port, a queue, a queue that blocks when 5 messages are in it,
-// a queue that fails then.
+// Exercises common rhea 3 operations. Arguments: host, port, a queue, a queue that blocks at 5 messages,
+// a queue that rejects at 5 messages.
 'use strict';
 const rhea = require('rhea');
 
@@ -9,7 +9,7 @@ function check(condition, what) {
   if (!condition) throw new Error(String(what));
 }
 
-/** The next event of that name. */
+/** Resolves with the next event of the given name. */
 function once(emitter, name) {
   return new Promise((resolve) => emitter.once(name, resolve));
 }
@@ -21,7 +21,7 @@ async function main() {
   const connection = container.connect({ host, port, username: 'guest', password: 'guest', reconnect: false });
   await once(connection, 'connection_open');
 
-  // Sending, and settling in every way.
+  // Send, then settle with each outcome.
   const sender = connection.open_sender(queue);
   await once(sender, 'sendable');
   let accepted = 0;
@@ -48,7 +48,7 @@ async function main() {
   check(got.message.message_id === 1, 'behind the rejected');
   got.delivery.accept();
 
-  // Browsing does not take.
+  // Browsing does not consume.
   const browser = connection.open_receiver({ source: { address: queue, distribution_mode: 'copy' }, credit_window: 10 });
   const browsed = [];
   browser.on('message', (context) => browsed.push(context.message.message_id));
@@ -57,7 +57,7 @@ async function main() {
   browser.close();
   await once(browser, 'receiver_close');
 
-  // Drain: all there is, and an answer.
+  // Drain: all available messages, then the drain response.
   let drained = 0;
   receiver.on('message', (context) => { drained++; context.delivery.accept(); });
   receiver.drain = true;
@@ -82,11 +82,11 @@ async function main() {
   const answer = await answered;
   check(answer.message.correlation_id === 'r1' && answer.message.body === 'answer', 'answer');
 
-  // A full address: its sender has no credit any more, and other links of the same session go on.
+  // A full address: the sender runs out of credit, and the session's other links continue.
   const blocked = connection.open_sender(full);
   let confirmed = 0;
   let offered = 0;
-  // rhea counts credit down only when it writes, and holds a whole session behind a message that has none: one at a time.
+  // Send one at a time: rhea decrements credit only on write, and a message without credit blocks the session.
   const offer = () => {
     if (offered === confirmed && offered < 20 && blocked.sendable()) {
       offered++;
@@ -117,7 +117,7 @@ async function main() {
   drain.on('message', () => drainedFull++);
   while (drainedFull < 20) await once(drain, 'message');
 
-  // An address that fails.
+  // An address with the fail policy.
   const fails = connection.open_sender(failing);
   await once(fails, 'sendable');
   const rejected = once(fails, 'rejected');

@@ -44,7 +44,7 @@ public record RawFrame(int type, int channel, byte[] payload) {
                 frames.add(frame);
             }
         } catch (EOFException e) {
-            throw new AssertionError("the last frame is cut short", e);
+            throw new AssertionError("the last frame is truncated", e);
         } catch (IOException e) {
             throw new AssertionError(e);
         }

@@ -369,7 +369,7 @@ final class TerminusTestClient {
 
         @Override
         public void disconnectSlowConsumer(DisconnectScope cut) {
-            throw new AssertionError("it is not too slow");
+            throw new AssertionError("unexpected slow consumer notification");
         }
 
         @Override
@@ -379,12 +379,12 @@ final class TerminusTestClient {
 
         @Override
         public void onCreditNeeded() {
-            throw new AssertionError("its credit is a limit");
+            throw new AssertionError("credit must be a delivery limit");
         }
 
         @Override
         public void onCreditReturned(int messages) {
-            throw new AssertionError("its credit is a limit");
+            throw new AssertionError("credit must be a delivery limit");
         }
     }
 
