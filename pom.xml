@@ -37,12 +37,13 @@
     <maven.compiler.target>25</maven.compiler.target>
     <!-- A fixed timestamp makes the archives reproducible. -->
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
-    <!-- Test JVMs are short-lived: the optimizing compiler costs more CPU time than it saves. -->
+    <!-- Test JVMs are short-lived: the optimizing compiler costs more CPU time than it saves.
+         A module clears this property to enable it for its integration tests. -->
     <test.jit>-XX:TieredStopAtLevel=1</test.jit>
     <test.module.flags/>
     <!-- Raised in modules that the rest of the build waits for. -->
     <integration.forks>1</integration.forks>
-    <test.jvm.flags>${test.jit} ${test.module.flags} -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</test.jvm.flags>
+    <test.jvm.flags>${test.module.flags} -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</test.jvm.flags>
     <!-- Set by JaCoCo in the coverage profile. -->
     <coverage.agent/>
     <junit.parameters>
@@ -382,7 +383,7 @@
               <include>**/*Test.java</include>
               <include>**/*Properties.java</include>
             </includes>
-            <argLine>${test.jvm.flags} @{coverage.agent}</argLine>
+            <argLine>-XX:TieredStopAtLevel=1 ${test.jvm.flags} @{coverage.agent}</argLine>
             <trimStackTrace>false</trimStackTrace>
             <forkedProcessTimeoutInSeconds>1800</forkedProcessTimeoutInSeconds>
             <systemPropertyVariables>
@@ -400,7 +401,7 @@
           <configuration>
             <forkCount>${integration.forks}</forkCount>
             <classesDirectory>${project.build.outputDirectory}</classesDirectory>
-            <argLine>${test.jvm.flags} @{coverage.agent}</argLine>
+            <argLine>${test.jit} ${test.jvm.flags} @{coverage.agent}</argLine>
             <trimStackTrace>false</trimStackTrace>
             <forkedProcessTimeoutInSeconds>1800</forkedProcessTimeoutInSeconds>
             <systemPropertyVariables>

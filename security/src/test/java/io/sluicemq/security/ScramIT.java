@@ -29,7 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** SCRAM: RFC 5802, RFC 7677. */
-class ScramTest {
+class ScramIT {
 
     /** A failure limit high enough to disable throttling. */
     private static final int NO_THROTTLING = 1_000_000;

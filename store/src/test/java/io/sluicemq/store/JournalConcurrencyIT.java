@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Concurrent appends, syncs and reads with real threads and files. */
-class JournalConcurrencyTest {
+class JournalConcurrencyIT {
 
     private static final int LOOPS = 4;
     private static final int RECORDS = 20_000;

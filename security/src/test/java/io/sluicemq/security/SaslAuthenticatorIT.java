@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class SaslAuthenticatorTest {
+class SaslAuthenticatorIT {
 
     /** A failure limit high enough to disable throttling. */
     private static final int NO_THROTTLING = 1_000_000;
