@@ -76,7 +76,7 @@ public final class Journal {
         this.tail = new JournalTail(options, segments, recovery.last(), recovery.end());
         this.tail.setListeners(this::signalCapacity, this::wakeHousekeeper);
         if (recovery.spare() != null) {
-            tail.offerSpare(null, recovery.spare());
+            tail.offerSpare(recovery.spare());
         }
         this.writer = new JournalWriter(this, disk, options, workers, tail, recovery.end());
         this.checkpointer = new CheckpointWriter(this, disk, recovery.checkpoints(), recovery.corruptCheckpoints());

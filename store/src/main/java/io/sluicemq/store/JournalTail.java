@@ -12,7 +12,8 @@ import java.util.concurrent.atomic.AtomicReference;
  * fails, and {@code onCapacity} signals when to retry.
  *
  * <p>Invariants: positions are unique and contiguous within a segment; a segment's last {@link JournalRecordFormat#SEAL_BYTES}
- * are never claimed; at most {@code maxBuffers} buffers plus one oversized buffer are in use.
+ * are never claimed; at most {@code maxBuffers} buffers plus one oversized buffer are in use; only the holder of
+ * {@code rotating} removes the spare.
  */
 final class JournalTail {
 
@@ -189,11 +190,25 @@ final class JournalTail {
         return spare.get();
     }
 
-    /** Replaces the spare; returns false if {@code old} is already in use. Housekeeping thread only. */
-    boolean offerSpare(JournalSegment old, JournalSegment fresh) {
-        boolean offered = spare.compareAndSet(old, fresh);
+    /** Installs the spare, of which there must be none. Housekeeping thread only. */
+    void offerSpare(JournalSegment fresh) {
+        spare.set(fresh);
         onCapacity.run();
-        return offered;
+    }
+
+    /**
+     * Removes the spare so that its file can be deleted. Housekeeping thread only.
+     *
+     * @return false if the segment is in use, or a rotation is in progress and may be about to use it
+     */
+    boolean withdrawSpare(JournalSegment expected) {
+        if (!rotating.compareAndSet(false, true)) {
+            return false;
+        }
+        boolean withdrawn = spare.compareAndSet(expected, null);
+        rotating.set(false);
+        onCapacity.run(); // a claim may have failed while the flag was held
+        return withdrawn;
     }
 
     JournalSegment lastSegment() {

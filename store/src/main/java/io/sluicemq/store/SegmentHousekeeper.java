@@ -202,11 +202,11 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         long start;
         if (spare == null) {
             start = tail.lastSegment().end;
-        } else if (tail.offerSpare(spare, null)) {
+        } else if (tail.withdrawSpare(spare)) {
             start = spare.start;
             disk.delete(spare.fileName());
         } else {
-            return; // the spare was just taken; the next step allocates a new one
+            return; // a rotation took the spare or may take it; the next step checks again
         }
         JournalSegment next = new JournalSegment(start, start + bytes);
         fileName = next.fileName() + TEMP_SUFFIX;
@@ -224,7 +224,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         disk.syncDirectory();
         JournalSegment ready = allocating;
         allocating = null;
-        tail.offerSpare(null, ready);
+        tail.offerSpare(ready);
     }
 
     private void discardPartial() throws IOException {
