@@ -91,12 +91,13 @@ public final class LoopMemoryTracker {
     }
 
     void onPressureChanged(boolean nowLow, boolean blocking) {
-        alarms.memoryAlarm(blocking ? budget.reason() : null);
         if (low != nowLow) {
             low = nowLow;
             // Use a separate task: the caller may be a queue in the middle of an update.
             loop.execute(this::notifyQueues);
         }
+        // Last, because resumed producers may re-enter this method with a newer state.
+        alarms.memoryAlarm(blocking ? budget.reason() : null);
     }
 
     private void notifyQueues() {

@@ -106,10 +106,6 @@ public final class MemoryBudget {
         if (low == wasLow && blocking == wasBlocking) {
             return;
         }
-        notifyLoops();
-        if (!low) {
-            grantNext();
-        }
         if (blocking && !wasBlocking) {
             blockingSinceNanos = home.nanoTime();
             logAlarm();
@@ -120,6 +116,9 @@ public final class MemoryBudget {
                 suppressed++;
             }
         }
+        // Last, because resumed producers re-enter this method.
+        notifyLoops();
+        grantNext();
     }
 
     /** Collects each loop's largest queues and logs the alarm, subject to the rate limit. */
@@ -222,9 +221,10 @@ public final class MemoryBudget {
     }
 
     private void notifyLoops() {
-        boolean nowLow = low;
-        boolean nowBlocking = blocking;
         for (LoopMemoryTracker memory : loops) {
+            // Read the state for each loop: producers resumed on this loop may already have changed it again.
+            boolean nowLow = low;
+            boolean nowBlocking = blocking;
             home.send(memory.loop, () -> memory.onPressureChanged(nowLow, nowBlocking));
         }
     }

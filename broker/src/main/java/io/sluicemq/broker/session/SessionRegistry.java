@@ -123,7 +123,7 @@ public final class SessionRegistry {
 
     private void onAlarmChanged(String reason) {
         for (ServerSession session : sessions.toArray(ServerSession[]::new)) {
-            session.onAlarmChanged(reason);
+            session.onAlarmChanged(context.alarms.reason()); // a resumed session may have raised the alarm again
         }
         if (reason == null) {
             credits.resourcesRecovered();

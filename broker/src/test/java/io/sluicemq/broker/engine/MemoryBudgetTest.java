@@ -86,6 +86,20 @@ class MemoryBudgetTest {
         assertThat(shortage()).map(ResourceAlarm::sinceMillis).contains(0L);
     }
 
+    /** A protocol publishes its parked messages from within the callback, which can raise the alarm again. */
+    @Test
+    void shouldTellEveryLoopWhenAResumedProducerRaisesTheAlarmAgain() {
+        TestClient first = broker.connect(0);
+        first.does(() -> first.client.addBufferedBytes(2 << 20));
+        first.onAlarmCleared = () -> first.client.addBufferedBytes(2 << 20);
+        first.does(() -> first.client.addBufferedBytes(-(2 << 20)));
+
+        for (int loop = 0; loop < 2; loop++) {
+            assertThat(broker.engine.context(loop).memory.isLow()).as("loop %s pages out", loop).isTrue();
+            assertThat(broker.engine.context(loop).alarms.reason()).isNotNull();
+        }
+    }
+
     private Optional<ResourceAlarm> shortage() {
         CompletableFuture<Optional<ResourceAlarm>> found = broker.engine.resourceAlarm();
         broker.loops.runAll();

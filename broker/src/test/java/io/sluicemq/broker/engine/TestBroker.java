@@ -214,6 +214,7 @@ class TestBroker {
         int lowCalls;
         int recoveredCalls;
         String lowReason;
+        Runnable onAlarmCleared = () -> {};
         /** Whether the test expects the broker to close this client, and the reason it gave. */
         boolean mayBeClosed;
         String closedFor;
@@ -363,6 +364,7 @@ class TestBroker {
         @Override
         public void onResourceAlarmCleared() {
             recoveredCalls++;
+            onAlarmCleared.run();
         }
     }
 

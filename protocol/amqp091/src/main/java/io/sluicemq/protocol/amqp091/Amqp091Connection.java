@@ -515,8 +515,9 @@ final class Amqp091Connection implements ProtocolEngine, SessionListener, FrameH
     private void reportMemoryUsage() {
         long used = parkedBytes + partialBytes;
         if (used != reportedBytes && !sessionClosing) {
-            session.addBufferedBytes(used - reportedBytes);
-            reportedBytes = used;
+            long delta = used - reportedBytes;
+            reportedBytes = used; // first: the report may clear an alarm, which re-enters this method
+            session.addBufferedBytes(delta);
         }
     }
 
