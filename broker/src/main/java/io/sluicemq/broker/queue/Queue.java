@@ -649,6 +649,7 @@ public final class Queue implements QueueContext {
             count++;
         }
         pending.onPurged();
+        expiry.onPurged();
         journaled.onPurged();
         undeliverable.onPurged();
         dispatcher.onPurged();

@@ -86,6 +86,10 @@ public final class ExpiryScheduler {
         index.onRemoved(entry);
     }
 
+    public void onPurged() {
+        index.onPurged();
+    }
+
     /** Sets the timer for the earliest expiry among the paged messages. */
     public void trackPaged() {
         if (pager != null && pending.hasExpiring()) {

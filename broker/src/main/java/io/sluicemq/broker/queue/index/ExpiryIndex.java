@@ -7,15 +7,21 @@ import java.util.PriorityQueue;
 /**
  * Finds the resident message that expires first. Messages with the queue's TTL expire in order, so only the head of
  * each priority matters; those with their own TTL are also kept in a heap. Removal from the heap is lazy: it is rebuilt
- * when half of it is stale. Owned by the queue's loop.
+ * when half of it is stale, or earlier if the stale entries reference large messages.
+ * Owned by the queue's loop.
  */
 public final class ExpiryIndex {
 
     private static final int MIN_STALE_FOR_REBUILD = 64;
+    private static final long MIN_STALE_BYTES_FOR_REBUILD = 16 << 10;
+    /** Keeps the cost of rebuilding proportional to the bytes that it frees. */
+    private static final long STALE_BYTES_PER_ENTRY = 256;
 
     private final ReadyMessages ready;
     private PriorityQueue<QueueEntry> heap;
     private int stale;
+    /** An upper bound on the size of the stale entries, which message memory may no longer count. */
+    private long staleBytes;
 
     public ExpiryIndex(ReadyMessages ready) {
         this.ready = ready;
@@ -39,7 +45,16 @@ public final class ExpiryIndex {
             return;
         }
         stale++;
-        if (stale >= MIN_STALE_FOR_REBUILD && stale * 2 > heap.size()) {
+        staleBytes += entry.message.sizeBytes();
+        if (stale >= MIN_STALE_FOR_REBUILD && stale * 2 > heap.size()
+                || staleBytes > MIN_STALE_BYTES_FOR_REBUILD + STALE_BYTES_PER_ENTRY * heap.size()) {
+            rebuild();
+        }
+    }
+
+    /** Drops the entries that a purge has removed. */
+    public void onPurged() {
+        if (heap != null) {
             rebuild();
         }
     }
@@ -55,6 +70,7 @@ public final class ExpiryIndex {
             }
         }
         heap = live;
+        staleBytes = 0;
         stale = 0;
     }
 
