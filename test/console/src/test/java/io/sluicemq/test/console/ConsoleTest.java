@@ -35,6 +35,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.openqa.selenium.JavascriptException;
 import org.openqa.selenium.Keys;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -192,7 +193,8 @@ class ConsoleTest {
     // ---- page helpers
 
     private static ConditionFactory eventually() {
-        return await().atMost(TIMEOUT).pollDelay(Duration.ZERO);
+        // A condition throws until the element that it reads has been rendered.
+        return await().atMost(TIMEOUT).pollDelay(Duration.ZERO).ignoreException(JavascriptException.class);
     }
 
     private static boolean is(String condition) {

@@ -303,6 +303,9 @@ class FlowControlRegressionTest {
                     taken.next(messages).stream().map(each -> BackgroundPublisher.number(each.getBody())).toList();
             BackgroundPublisher.shouldBeNumbers(numbers, 0, messages);
             sender.shouldFinish();
+            if (memory) {
+                consuming.basicAck(0, true); // the first acknowledgement covered only the messages delivered by then
+            }
             assertThat(notifications.poll(5, TimeUnit.SECONDS)).isEqualTo("unblocked");
             lab.cleanUp();
         }
