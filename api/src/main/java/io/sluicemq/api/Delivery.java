@@ -32,7 +32,26 @@ public interface Delivery {
         RETURNED_ELSEWHERE
     }
 
+    /**
+     * Returns the message.
+     *
+     * @throws IllegalStateException after {@link #releaseMessage}
+     */
     Message message();
+
+    /**
+     * Drops this delivery's reference to the message, so that the queue can page it out once its bytes are reported as
+     * {@linkplain ConsumerHandle#written written}. Call when sending starts, before the delivery is settled.
+     */
+    default void releaseMessage() {}
+
+    /**
+     * Undoes {@link #releaseMessage} in order to send the message again. Returns false if the message was paged out;
+     * the caller must then requeue it instead.
+     */
+    default boolean reacquireMessage() {
+        return true;
+    }
 
     /** Returns the name of the source queue; empty if there is none. */
     String queue();

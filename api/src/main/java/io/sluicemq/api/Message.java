@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The dead-letter history is stored separately from the bytes; the format encodes it on delivery.
  */
-public final class Message {
+public sealed class Message {
 
     /** Memory used in addition to header and body: this object, its array headers and one queue entry. */
     public static final int OVERHEAD_BYTES = 220;
@@ -177,6 +177,29 @@ public final class Message {
         return body;
     }
 
+    public int headerBytes() {
+        return header.length;
+    }
+
+    public int bodyBytes() {
+        return body.length;
+    }
+
+    /** Returns false for the result of {@link #withoutContent}. */
+    public boolean hasContent() {
+        return true;
+    }
+
+    /**
+     * Returns a placeholder for this message while it is paged out. The placeholder has the same sizes, queueing
+     * metadata and charge, but no routing data, and its {@link #header} and {@link #body} throw
+     * {@link IllegalStateException}.
+     */
+    public Message withoutContent() {
+        return new PagedOutMessage(this).notBefore(notBeforeMillis).published(publishedMillis).group(group)
+                .charge(charge);
+    }
+
     public boolean durable() {
         return durable;
     }
@@ -229,6 +252,47 @@ public final class Message {
 
     /** Returns the memory used by the message when it is in one queue. */
     public int sizeBytes() {
-        return header.length + body.length + OVERHEAD_BYTES;
+        return headerBytes() + bodyBytes() + OVERHEAD_BYTES;
+    }
+
+    /** A subclass, so that ordinary messages need no fields for their sizes. */
+    private static final class PagedOutMessage extends Message {
+
+        private static final byte[] EMPTY = {};
+
+        private final int headerBytes;
+        private final int bodyBytes;
+
+        PagedOutMessage(Message original) {
+            super(original.format(), "", "", List.of(), EMPTY, EMPTY, original.durable(), original.priority(),
+                    original.ttlMillis(), null);
+            this.headerBytes = original.headerBytes();
+            this.bodyBytes = original.bodyBytes();
+        }
+
+        @Override
+        public byte[] header() {
+            throw new IllegalStateException("the message header is paged out");
+        }
+
+        @Override
+        public byte[] body() {
+            throw new IllegalStateException("the message body is paged out");
+        }
+
+        @Override
+        public int headerBytes() {
+            return headerBytes;
+        }
+
+        @Override
+        public int bodyBytes() {
+            return bodyBytes;
+        }
+
+        @Override
+        public boolean hasContent() {
+            return false;
+        }
     }
 }

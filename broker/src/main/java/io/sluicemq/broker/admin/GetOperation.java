@@ -69,6 +69,7 @@ final class GetOperation {
             release();
             throw e;
         }
+        delivery.releaseMessage();
         bytes += views.getLast().body().length;
         if (taken.size() < max && bytes < MessageViewMapper.MAX_BYTES) {
             action.loop().execute(() -> action.guarded(this::resume)); // yield to other work

@@ -108,6 +108,7 @@ final class MoveOperation {
             return;
         }
         if (to instanceof MoveTarget.ToOrigin && delivery.message().deaths().isEmpty()) {
+            delivery.releaseMessage();
             skipped.add(delivery);
             if (skipped.size() > MAX_SKIPPED) {
                 limit = moved + skipped.size() + batch.size();

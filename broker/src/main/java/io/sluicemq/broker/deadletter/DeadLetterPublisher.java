@@ -59,6 +59,7 @@ public final class DeadLetterPublisher {
     private final AdmissionController admission;
     /** Has an entry while a queue has blocked or uncharged messages. */
     private final Map<Queue, SourceQueueState> byQueue = new IdentityHashMap<>(0);
+    private final Map<Queue, Long> blockedBytes = new IdentityHashMap<>(0);
     private boolean sending;
 
     private static final class SourceQueueState {
@@ -103,6 +104,11 @@ public final class DeadLetterPublisher {
     /** The number of the queue's messages waiting for address capacity. */
     public int blockedCount(Queue queue) {
         return admission.isIdle() ? 0 : admission.blockedRequests(queue).size();
+    }
+
+    /** The size of the queue's messages waiting for address or journal capacity. */
+    public long blockedBytes(Queue queue) {
+        return blockedBytes.getOrDefault(queue, 0L);
     }
 
     public AdmissionController admission() {
@@ -210,6 +216,8 @@ public final class DeadLetterPublisher {
         private boolean uncharged;
         private boolean replaced;
         private boolean wasBlocked;
+        /** Its part of the source queue's blocked bytes. */
+        private long countedBytes;
 
         DeadLetterRequest(SourceMessage source, Message message, QueueProxy[] targets,
                 CapacityAccount exchangeAccount) {
@@ -237,6 +245,7 @@ public final class DeadLetterPublisher {
         @Override
         protected void onBlocked(CapacityAccount account) {
             wasBlocked = true;
+            countBlockedBytes();
             state(source.queue()).blockedCount++;
             recheckSourceGate();
             tryFreeCapacity(account);
@@ -293,6 +302,7 @@ public final class DeadLetterPublisher {
             RoutingResult route = RoutingResult.of(targets);
             if (!pendingWrites.isEmpty() || !enqueue(route)) {
                 pendingWrites.add(new PendingJournalWrite(this, route));
+                countBlockedBytes();
                 context.memory.charge(message().sizeBytes());
             }
         }
@@ -317,12 +327,25 @@ public final class DeadLetterPublisher {
             return true;
         }
 
+        private void countBlockedBytes() {
+            if (countedBytes == 0) {
+                countedBytes = message().sizeBytes();
+                blockedBytes.merge(source.queue(), countedBytes, Long::sum);
+            }
+        }
+
         private void finish() {
             removeSource(source, !uncharged);
             uncharged = true; // the request briefly remains in the wait queue
             unchargeNext();
             if (wasBlocked) {
                 recheckSourceGate();
+            }
+            if (countedBytes > 0) {
+                blockedBytes.merge(source.queue(), -countedBytes, Long::sum);
+                if (blockedBytes(source.queue()) == 0) {
+                    blockedBytes.remove(source.queue());
+                }
                 context.loop.atIterationEnd(source.queue()::onDeadLettersUnblocked);
             }
         }

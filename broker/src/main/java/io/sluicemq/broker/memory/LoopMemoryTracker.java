@@ -22,6 +22,7 @@ public final class LoopMemoryTracker {
     private final LoopCounters counters;
     private final ResourceAlarmMonitor alarms;
     private final PageOutScheduler pageOuts;
+    private final JournalReadLimiter reads = new JournalReadLimiter(this);
     private boolean tight;
     private boolean low;
     private long unreportedBytes;
@@ -40,6 +41,10 @@ public final class LoopMemoryTracker {
 
     public MemoryBudget budget() {
         return budget;
+    }
+
+    public JournalReadLimiter reads() {
+        return reads;
     }
 
     public PageOutScheduler pageOuts() {
@@ -102,6 +107,7 @@ public final class LoopMemoryTracker {
 
     private void notifyQueues() {
         if (low) {
+            queues.forEach(Queue::trimUnacked);
             pageOuts.addLargestFirst(queues);
         } else {
             for (Queue queue : queues.toArray(Queue[]::new)) {

@@ -347,6 +347,16 @@ public final class Queue implements QueueContext {
         return unacked.size();
     }
 
+    /** Returns the size of the unacknowledged messages, without the content that is paged out. */
+    public long unsettledResidentBytes() {
+        return unacked.residentBytes();
+    }
+
+    /** Returns the number of dead letters that wait for a journal read or behind blocked dead letters. */
+    public int deadLetterBacklog() {
+        return dequeue.deadLetterBacklog().size();
+    }
+
     public int ready() {
         return ready.size();
     }
@@ -411,11 +421,24 @@ public final class Queue implements QueueContext {
     /** Resumes expiry and dispatch. */
     public void onDeadLettersUnblocked() {
         loop.assertCurrent();
+        dequeue.deadLetterBacklog().resume();
         if (!removed) {
             expiry.trackPaged();
             dispatcher.serveGets();
             dispatcher.dispatch();
         }
+    }
+
+    /** Pages out unacknowledged messages asynchronously, if too many are in memory. */
+    public void trimUnacked() {
+        if (pager != null) {
+            pager.trimUnacked();
+        }
+    }
+
+    @Override
+    public void onMessageReleased() {
+        trimUnacked();
     }
 
     public void onMemoryRecovered() {
@@ -436,7 +459,7 @@ public final class Queue implements QueueContext {
     }
 
     public boolean needsPageOut() {
-        return pager != null && !removed && pager.needsPageOut();
+        return pager != null && !removed && (pager.needsPageOut() || scheduled.needsPageOut());
     }
 
     /** Pages out excess messages within the budget; returns whether it finished. */
@@ -445,7 +468,7 @@ public final class Queue implements QueueContext {
         if (pager == null || removed) {
             return true;
         }
-        boolean all = pager.pageOut(budget);
+        boolean all = pager.pageOut(budget) && scheduled.pageOut(budget);
         expiry.trackPaged();
         return all;
     }
@@ -535,6 +558,7 @@ public final class Queue implements QueueContext {
         consumer.end();
         undeliverable.onConsumerEnded(consumer, ready);
         groups.onConsumerEnded(consumer);
+        trimUnacked();
         consumer.returnUnusedCredit(loop);
     }
 
@@ -564,6 +588,7 @@ public final class Queue implements QueueContext {
     public void onWritten(QueueConsumer consumer, long bytes) {
         assert loop.isCurrent();
         dispatcher.onWritten(consumer, bytes);
+        trimUnacked();
         slowConsumers.checkIdle(consumer);
     }
 
@@ -684,6 +709,7 @@ public final class Queue implements QueueContext {
         removed = true;
         account.close();
         purge(true);
+        trimUnacked();
         expiry.stop();
         expiryTimer.stop();
         for (QueueConsumer consumer : new ArrayList<>(consumers.all())) {

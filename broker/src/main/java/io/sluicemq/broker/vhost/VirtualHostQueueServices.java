@@ -23,6 +23,8 @@ import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import io.sluicemq.store.JournalReadCallback;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 
 /** Connects the queues of one virtual host on one loop to the journal, dead-lettering and statistics. */
 @LoopOwned
@@ -31,12 +33,19 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
     private final VirtualHost host;
     private final LoopContext context;
     private final DeadLetterPublisher deadLetters;
+    private final List<Runnable> awaitingJournal = new ArrayList<>(0);
 
     VirtualHostQueueServices(VirtualHost host, LoopContext context) {
         this.host = host;
         this.context = context;
         this.deadLetters = new DeadLetterPublisher(host, context);
-        context.journalBackpressure.addCapacityListener(deadLetters::onJournalCapacity);
+        context.journalBackpressure.addCapacityListener(this::onJournalCapacity);
+    }
+
+    private void onJournalCapacity() {
+        deadLetters.onJournalCapacity();
+        awaitingJournal.forEach(context.loop::execute);
+        awaitingJournal.clear();
     }
 
     public AdmissionController admission() {
@@ -227,6 +236,11 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
         }
 
         @Override
+        public long blockedDeadLetterBytes() {
+            return deadLetters.blockedBytes(queue);
+        }
+
+        @Override
         public boolean releaseDeadLetterCapacity(long bytes) {
             return deadLetters.uncharge(queue, queue.account(), bytes) > 0;
         }
@@ -293,7 +307,16 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
         }
 
         @Override
-        public void read(long[] positions, int count, MessageReadCallback batch) {
+        public void whenWritable(Runnable task) {
+            awaitingJournal.add(task);
+        }
+
+        @Override
+        public void read(long[] positions, int count, long bytes, MessageReadCallback batch) {
+            context.memory.reads().reserve(bytes, () -> startRead(positions, count, bytes, batch));
+        }
+
+        private void startRead(long[] positions, int count, long bytes, MessageReadCallback batch) {
             context.journal().read(positions, count, new JournalReadCallback() {
                 private IOException decodeError;
                 private int decoded;
@@ -315,6 +338,7 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
 
                 @Override
                 public void onComplete(int records, IOException failure) {
+                    context.memory.reads().release(bytes);
                     batch.onComplete(decoded, decodeError == null ? failure : decodeError);
                 }
             });

@@ -201,8 +201,9 @@ public final class JournaledMessages {
 
     public void findPositions(long lowest, long highest, LongPredicate candidate, LongConsumer found) {
         forEachInMemory(entry -> {
-            if (entry.position >= lowest && entry.position <= highest && candidate.test(entry.position)) {
-                found.accept(entry.position);
+            long position = PagedIndex.position(entry.position);
+            if (position >= lowest && position <= highest && candidate.test(position)) {
+                found.accept(position);
             }
         });
         for (PendingDeadLetter each : deadLetters.values()) {
@@ -219,10 +220,11 @@ public final class JournaledMessages {
 
     public void move(long lowest, long highest, LongUnaryOperator relocation, PagedIndex.RelocationListener moved) {
         forEachInMemory(entry -> {
-            long to = relocation.applyAsLong(entry.position);
+            long from = PagedIndex.position(entry.position);
+            long to = relocation.applyAsLong(from);
             if (to >= 0) {
-                moved.onMoved(entry.position, to, entry.share);
-                entry.position = to;
+                moved.onMoved(from, to, entry.share);
+                entry.position += to - from;
             }
         });
         for (PendingDeadLetter each : deadLetters.values()) {
@@ -251,7 +253,7 @@ public final class JournaledMessages {
 
     private void forEachInMemory(Consumer<QueueEntry> each) {
         for (QueueEntry entry = unsettled.oldest(); entry != null; entry = entry.next) {
-            if (entry.isJournaled()) {
+            if (entry.position != QueueEntry.NOT_JOURNALED) {
                 each.accept(entry);
             }
         }

@@ -141,7 +141,7 @@ public final class QueueSnapshot {
     private static void add(
             PrioritySnapshot[] levels, int number, QueueEntry entry, long deliveredUpTo, Map<Long, Integer> failed) {
         open(levels, number).residents.add(new ResidentEntry(
-                entry.sequence, entry.position, entry.share, entry.message.header().length, entry.message.body().length,
+                entry.sequence, entry.position, entry.share, entry.message.headerBytes(), entry.message.bodyBytes(),
                 entry.expiresAtMillis));
         boolean counts = entry.queue.options().countsDeliveries();
         boolean delivered = entry.redelivered || !entry.isReady();

@@ -203,7 +203,7 @@ public final class QueueConsumers {
                 QueueConsumer consumer = roundRobin(i);
                 if (grouped || consumer.filters()) {
                     // A browser may have seen it already.
-                    if (!consumer.browses() && consumer.matches(entry)) {
+                    if (!consumer.browses() && (!entry.message.hasContent() || consumer.matches(entry))) {
                         consumer.cursor().onRequeued(level, entry.sequence);
                     }
                     offer(consumer);

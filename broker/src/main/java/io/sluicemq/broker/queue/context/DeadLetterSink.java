@@ -23,6 +23,9 @@ public interface DeadLetterSink {
     /** Returns the number of dead letters waiting for capacity. */
     int blockedDeadLetters();
 
+    /** Returns the size of the dead letters waiting in memory for address or journal capacity. */
+    long blockedDeadLetterBytes();
+
     /**
      * Releases blocked dead letters from the queue's account to free {@code bytes}: only a few, plus any above a
      * lowered limit. This breaks the deadlock of full queues that dead-letter in a cycle. Returns whether any was.

@@ -40,8 +40,11 @@ public interface QueueJournal {
     /** Schedules an asynchronous page-out of the queue. */
     void requestPageOut();
 
-    /** Reads messages asynchronously; the callback runs on the queue's loop. */
-    void read(long[] positions, int count, MessageReadCallback callback);
+    /** Runs {@code task} once when the journal may have capacity again after {@link #JOURNAL_FULL}. */
+    void whenWritable(Runnable task);
+
+    /** Reserves {@code bytes} of message memory, then reads asynchronously; the callback runs on the queue's loop. */
+    void read(long[] positions, int count, long bytes, MessageReadCallback callback);
 
     /** Receives messages in the requested order. */
     interface MessageReadCallback {

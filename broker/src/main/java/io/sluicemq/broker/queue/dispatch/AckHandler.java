@@ -139,11 +139,11 @@ public final class AckHandler {
     }
 
     private void requeue(QueueEntry entry) {
-        entry.markReady();
-        if (ready.belongsInPagedIndex(entry)) {
+        if (!entry.message.hasContent() || ready.belongsInPagedIndex(entry)) {
             requeuePaged(entry);
             return;
         }
+        entry.markReady();
         pending.requeue(entry);
         consumers.onRequeued(entry, ready.level(entry), groups.anyReady());
         if (entry.expiresAtMillis != QueueEntry.NEVER) {
@@ -151,7 +151,7 @@ public final class AckHandler {
         }
     }
 
-    /** Requeues a message that a filtering consumer took from the middle of the paged index. */
+    /** Requeues a message that is paged out or sorts after a paged one. */
     private void requeuePaged(QueueEntry entry) {
         int level = ready.level(entry);
         pending.onAdded(entry);

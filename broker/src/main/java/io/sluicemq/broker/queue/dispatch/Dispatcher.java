@@ -255,6 +255,7 @@ public final class Dispatcher {
     }
 
     private void awaitAck(QueueEntry entry) {
+        entry.slot = entry.consumer.writtenBytes() + entry.consumer.unwrittenBytes();
         unacked.add(entry);
         queue.metrics().addCounts(0, 0, 1);
         if (entry.isJournaled() && journaled.onDelivered(entry)) {

@@ -265,7 +265,8 @@ final class SelectorScanner {
         if (toRead == 0) {
             loop.execute(() -> next.onComplete(0, null));
         } else {
-            queue.journal().read(positions, toRead, next);
+            long bytes = ready.paged(level).bytesToRead(sequences[0], sequences[count - 1]);
+            queue.journal().read(positions, toRead, bytes, next);
         }
         return false;
     }

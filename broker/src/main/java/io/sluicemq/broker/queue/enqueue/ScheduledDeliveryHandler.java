@@ -5,10 +5,13 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.consumer.QueueConsumers;
 import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.queue.paging.PageOutBudget;
 import io.sluicemq.broker.queue.pending.DequeueHandler;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -22,7 +25,7 @@ import java.util.function.LongUnaryOperator;
 /**
  * Keeps a queue's scheduled messages until they are due or expire, then appends them to the ready messages in order of
  * due time and arrival. A journaled message is reduced to an index entry; a transient one is paged out only if message
- * memory is more than half full when it arrives.
+ * memory is more than half full when it arrives, or is exhausted later.
  *
  * <p>One timer runs while messages are scheduled, for at most a minute, so that clock changes are noticed.
  */
@@ -42,6 +45,9 @@ public final class ScheduledDeliveryHandler {
     private long nextArrivalOrder;
     private long sizeBytes;
     private long bodyBytes;
+    private long residentBytes;
+    /** The resident messages that the current page-out has yet to write; null if none is in progress. */
+    private ArrayDeque<ScheduledMessage> pagingOut;
     private Loop.Timer timer;
     private long timerMillis = QueueEntry.NEVER;
 
@@ -74,8 +80,7 @@ public final class ScheduledDeliveryHandler {
     void add(int level, Message message, long position, int share, long expiresAtMillis) {
         long location = position;
         int bytes = share;
-        if (position == QueueEntry.NOT_JOURNALED && queue.memory().isMemoryTight()
-                && consumers.allowTransientPaging()) {
+        if (position == QueueEntry.NOT_JOURNALED && queue.memory().isMemoryTight() && canPage()) {
             long written = queue.journal().writeTransient(message);
             if (written >= 0) {
                 location = written + PagedIndex.TRANSIENT;
@@ -90,6 +95,55 @@ public final class ScheduledDeliveryHandler {
                 level, location, bytes, message.header().length, message.body().length, expiresAtMillis,
                 message.notBeforeMillis(), inMemory ? message : null, message.charge()));
         startTimer();
+        if (needsPageOut()) {
+            queue.journal().requestPageOut();
+        }
+    }
+
+    private boolean canPage() {
+        return queue.id() != 0 && consumers.allowTransientPaging();
+    }
+
+    public boolean needsPageOut() {
+        return residentBytes > 0 && queue.memory().isMemoryLow() && canPage();
+    }
+
+    /** Pages out the resident messages within the budget; returns whether it finished. */
+    public boolean pageOut(PageOutBudget budget) {
+        if (pagingOut == null && needsPageOut()) {
+            pagingOut = new ArrayDeque<>(heap.stream().filter(entry -> entry.message != null).toList());
+        }
+        while (pagingOut != null && !pagingOut.isEmpty() && canPage()) {
+            if (budget.isExhausted()) {
+                return false;
+            }
+            writeNext(budget);
+        }
+        pagingOut = null;
+        return true;
+    }
+
+    private void writeNext(PageOutBudget budget) {
+        ScheduledMessage entry = pagingOut.removeLast();
+        Message message = entry.message;
+        if (message == null) {
+            return; // it became due meanwhile
+        }
+        long position = queue.journal().writeTransient(message);
+        if (position == QueueJournal.JOURNAL_FULL) {
+            pagingOut.addLast(entry);
+            budget.onJournalFull();
+        } else if (position >= 0) {
+            int before = memoryBytes(entry);
+            entry.location = position + PagedIndex.TRANSIENT;
+            entry.share = queue.journal().lastRecordBytes();
+            entry.message = null;
+            residentBytes -= entry.sizeBytes();
+            budget.spend(entry.share);
+            queue.metrics().onPagedOut(entry.sizeBytes());
+            queue.memory().addIndexBytes((long) memoryBytes(entry) - before);
+            queue.memory().releaseUnretained(message);
+        }
     }
 
     private void add(ScheduledMessage entry) {
@@ -100,6 +154,12 @@ public final class ScheduledDeliveryHandler {
         heap.add(entry);
         sizeBytes += entry.sizeBytes();
         bodyBytes += entry.bodyBytes;
+        if (entry.message != null) {
+            residentBytes += entry.sizeBytes();
+            if (pagingOut != null) {
+                pagingOut.add(entry);
+            }
+        }
         queue.memory().addIndexBytes(memoryBytes(entry));
     }
 
@@ -113,6 +173,7 @@ public final class ScheduledDeliveryHandler {
     private void onRemoved(ScheduledMessage entry) {
         sizeBytes -= entry.sizeBytes();
         bodyBytes -= entry.bodyBytes;
+        residentBytes -= entry.message == null ? 0 : entry.sizeBytes();
         queue.memory().addIndexBytes(-memoryBytes(entry));
     }
 
@@ -153,6 +214,7 @@ public final class ScheduledDeliveryHandler {
             ScheduledMessage entry = heap.poll();
             onRemoved(entry);
             onDue.accept(entry);
+            entry.message = null; // a page-out in progress must skip it
         }
         onBatchEnd.run();
         startTimer();
@@ -165,6 +227,7 @@ public final class ScheduledDeliveryHandler {
         }
         PriorityQueue<ScheduledMessage> all = heap;
         heap = null;
+        pagingOut = null;
         stopTimer();
         PagedIndex paged = new PagedIndex();
         for (ScheduledMessage entry : all) {

@@ -33,6 +33,7 @@ public final class QueueConsumer {
     private long delivered;
     private int limitChanges;
     private long windowBytes = WINDOW_BYTES;
+    private long writtenBytes;
     private ConsumerHandle.PauseReason paused = ConsumerHandle.PauseReason.NONE;
     /** Whether an operator has paused the queue. */
     private boolean queuePaused;
@@ -226,6 +227,12 @@ public final class QueueConsumer {
 
     public void onWritten(long bytes) {
         windowBytes += bytes;
+        writtenBytes += bytes;
+    }
+
+    /** Returns the total bytes written to its socket. */
+    public long writtenBytes() {
+        return writtenBytes;
     }
 
     public void pause(ConsumerHandle.PauseReason pause) {

@@ -16,19 +16,26 @@ public final class QueueEntry implements Delivery, Runnable {
     /** The position of a message that is only in memory. */
     public static final long NOT_JOURNALED = -1;
 
-    private static final int READY = 0;
-    private static final int DELIVERING = 1;
-    private static final int DELIVERED = 2;
-    private static final int SETTLING = 3;
-    private static final int REMOVED = 4;
+    private static final byte READY = 0;
+    private static final byte DELIVERING = 1;
+    private static final byte DELIVERED = 2;
+    private static final byte SETTLING = 3;
+    private static final byte REMOVED = 4;
 
     public final QueueEntryOwner queue;
-    public final Message message;
+    /**
+     * Replaced by {@link Message#withoutContent} when an unacknowledged message is paged out. Only the queue's loop
+     * writes it; another loop may see either value, and can rely only on its final fields, such as the sizes.
+     */
+    public Message message;
     /** Arrival order within its priority level; preserved when requeued. */
     public final long sequence;
     /** Epoch milliseconds, or {@link #NEVER}. */
     public final long expiresAtMillis;
-    /** Absolute slot in the ring of resident messages, valid while {@link #inRing}. */
+    /**
+     * While {@link #inRing}, its absolute slot in the ring of resident messages. While unacknowledged, its end offset
+     * in the bytes dispatched to its consumer.
+     */
     public long slot;
     public boolean inRing;
     public boolean inExpiryHeap;
@@ -48,7 +55,10 @@ public final class QueueEntry implements Delivery, Runnable {
     public QueueConsumer[] refusedBy;
 
     public QueueConsumer consumer;
-    /** Journal position or {@link #NOT_JOURNALED}; changed by compaction. */
+    /**
+     * Journal position or {@link #NOT_JOURNALED}; changed by compaction. The lowest bit marks the transient record of
+     * a paged-out unacknowledged message, as in the paged index.
+     */
     public long position = NOT_JOURNALED;
     /** Bytes of its record that this entry accounts for. */
     public int share;
@@ -56,7 +66,10 @@ public final class QueueEntry implements Delivery, Runnable {
     public QueueEntry previous;
 
     public QueueEntry next;
-    private int state = READY;
+    /** The consumer's own reference to the message; null once released. */
+    private Message delivered;
+
+    private byte state = READY;
     private Outcome outcome;
     private Completion completion;
     private boolean committed;
@@ -83,6 +96,7 @@ public final class QueueEntry implements Delivery, Runnable {
 
     public void assignTo(QueueConsumer to) {
         consumer = to;
+        delivered = message;
         state = DELIVERING;
     }
 
@@ -126,7 +140,36 @@ public final class QueueEntry implements Delivery, Runnable {
 
     @Override
     public Message message() {
-        return message;
+        if (delivered == null) {
+            throw new IllegalStateException("the delivery's message was released");
+        }
+        return delivered;
+    }
+
+    @Override
+    public void releaseMessage() {
+        delivered = null;
+        if (consumer.hasEnded()) {
+            // Gets and ended consumers report no written bytes, which would otherwise notify the queue.
+            queue.loop().execute(queue::onMessageReleased);
+        }
+    }
+
+    @Override
+    public boolean reacquireMessage() {
+        Message current = message;
+        if (current.hasContent()) {
+            delivered = current;
+        }
+        return delivered != null;
+    }
+
+    /**
+     * Returns whether paging out this unacknowledged message would free it. Call on the queue's loop. A stale read of
+     * the consumer's reference is harmless, because a page-out never changes that reference.
+     */
+    public boolean isSent() {
+        return delivered == null && (consumer.hasEnded() || slot <= consumer.writtenBytes());
     }
 
     @Override
@@ -188,8 +231,9 @@ public final class QueueEntry implements Delivery, Runnable {
         consumer.clientLoop().send(queue.loop(), this);
     }
 
+    /** Returns whether it has a record that survives a restart. */
     public boolean isJournaled() {
-        return position != NOT_JOURNALED;
+        return (position & 1) == 0;
     }
 
     /** Returns the journal position. On the consumer's loop it may be stale; recovery follows moved records. */

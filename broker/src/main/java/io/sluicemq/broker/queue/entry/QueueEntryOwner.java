@@ -20,6 +20,9 @@ public interface QueueEntryOwner {
     /** Called on the consumer's loop when a client awaits the result of a settlement. */
     void onSettling(Completion completion);
 
+    /** Called on the queue's loop when a get or an ended consumer no longer references an unacknowledged message. */
+    void onMessageReleased();
+
     /**
      * Called on the queue's loop when a delivery has been settled.
      *

@@ -436,6 +436,22 @@ public final class PagedIndex {
         return count;
     }
 
+    /** Returns the accounted size of the unpinned entries with sequence numbers in {@code [from, to]}. */
+    public long bytesToRead(long from, long to) {
+        long bytes = 0;
+        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(from); chunk != null; chunk = chunk.next) {
+            for (int i = chunk.indexOf(from); i < chunk.to(); i++) {
+                if (chunk.sequence(i) > to) {
+                    return bytes;
+                }
+                if (chunk.location(i) >= 0) {
+                    bytes += chunk.headerBytes(i) + (long) chunk.bodyBytes(i) + Message.OVERHEAD_BYTES;
+                }
+            }
+        }
+        return bytes;
+    }
+
     /** Returns a lower bound on the earliest expiry in epoch milliseconds, or {@link QueueEntry#NEVER}. */
     public long minExpiresAt() {
         if (minExpiresStale) {

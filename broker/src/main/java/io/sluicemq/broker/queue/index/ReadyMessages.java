@@ -121,8 +121,8 @@ public final class ReadyMessages {
     }
 
     /** See {@link ResidentMessageList#last}. */
-    public QueueEntry last(int level, boolean includeRequeued) {
-        return levels[level] == null ? null : levels[level].last(includeRequeued);
+    public QueueEntry last(int level) {
+        return levels[level] == null ? null : levels[level].last();
     }
 
     /** Returns the highest non-empty level, or 0. */

@@ -160,11 +160,11 @@ public final class ResidentMessageList {
         }
     }
 
-    /** Returns the newest entry; null if there is none, or if it was requeued and those are not included. */
-    QueueEntry last(boolean includeRequeued) {
+    /** Returns the newest entry, or null. */
+    QueueEntry last() {
         QueueEntry fromRequeued = requeued == null || requeued.isEmpty() ? null : requeued.lastEntry().getValue();
         if (inRing == 0) {
-            return includeRequeued ? fromRequeued : null;
+            return fromRequeued;
         }
         while (ring[(int) (tail - 1 & (ring.length - 1))] == null) {
             tail--;
@@ -173,7 +173,7 @@ public final class ResidentMessageList {
         if (fromRequeued == null || fromRequeued.sequence < fromRing.sequence) {
             return fromRing;
         }
-        return includeRequeued ? fromRequeued : null;
+        return fromRequeued;
     }
 
     /** Visits all entries in no particular order. */

@@ -15,13 +15,13 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
     public final int level;
     /** A {@link PagedIndex} location; changed by compaction. */
     public long location;
-    public final int share;
+    public int share;
     public final int headerBytes;
     public final int bodyBytes;
     public final long expiresAtMillis;
     final long notBeforeMillis;
     /** Null if the message is in the journal. */
-    public final Message message;
+    public Message message;
     /** Its charge to accounts other than the queue's; may be null. */
     public final MessageCapacityCharge charge;
     public long arrivalOrder;

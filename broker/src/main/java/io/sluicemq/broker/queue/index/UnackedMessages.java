@@ -1,7 +1,10 @@
 package io.sluicemq.broker.queue.index;
 
+import io.sluicemq.api.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import java.util.LinkedHashSet;
+import java.util.SequencedSet;
 
 /**
  * A queue's unsettled deliveries in delivery order, including those of ended consumers. The list is intrusive, so it
@@ -14,6 +17,12 @@ public final class UnackedMessages {
     private QueueEntry latest;
     private int size;
     private long sizeBytes;
+    private long pageableBytes;
+    private long pagedOutBytes;
+    /** The oldest entry that {@link #nextUnexamined} has not returned; null if none. */
+    private QueueEntry unexamined;
+    /** Examined entries that could not be paged out yet; null if none. */
+    private SequencedSet<QueueEntry> deferred;
 
     public int size() {
         return size;
@@ -28,7 +37,69 @@ public final class UnackedMessages {
         return oldest;
     }
 
+    /** Returns {@link #sizeBytes} without the headers and bodies that are paged out. */
+    public long residentBytes() {
+        return sizeBytes - pagedOutBytes;
+    }
+
+    /** Returns the size of the messages that are in memory and large enough to be worth paging out. */
+    public long pageableBytes() {
+        return pageableBytes;
+    }
+
+    /** Returns whether paging out would free at least as much memory as the entry keeps. */
+    public static boolean isPageable(QueueEntry entry) {
+        return entry.message.sizeBytes() >= 2 * Message.OVERHEAD_BYTES && entry.message.hasContent();
+    }
+
+    /** Returns each entry once, oldest first; null if all were returned. */
+    public QueueEntry nextUnexamined() {
+        QueueEntry entry = unexamined;
+        if (entry != null) {
+            unexamined = entry.next;
+        }
+        return entry;
+    }
+
+    /** Keeps an examined entry for {@link #nextDeferred}, unless it is settled first. */
+    public void defer(QueueEntry entry) {
+        if (deferred == null) {
+            deferred = new LinkedHashSet<>();
+        }
+        deferred.add(entry);
+    }
+
+    public int deferredCount() {
+        return deferred == null ? 0 : deferred.size();
+    }
+
+    /** Removes and returns the entry that was deferred first; there must be one. */
+    public QueueEntry nextDeferred() {
+        QueueEntry entry = deferred.getFirst();
+        removeDeferred(entry);
+        return entry;
+    }
+
+    private void removeDeferred(QueueEntry entry) {
+        if (deferred != null && deferred.remove(entry) && deferred.isEmpty()) {
+            deferred = null;
+        }
+    }
+
+    /** Replaces a pageable entry's message with a placeholder. */
+    public void dropContent(QueueEntry entry) {
+        pageableBytes -= entry.message.sizeBytes();
+        pagedOutBytes += entry.message.sizeBytes() - Message.OVERHEAD_BYTES;
+        entry.message = entry.message.withoutContent();
+    }
+
     public void add(QueueEntry entry) {
+        if (isPageable(entry)) {
+            pageableBytes += entry.message.sizeBytes();
+        }
+        if (unexamined == null) {
+            unexamined = entry;
+        }
         size++;
         sizeBytes += entry.message.sizeBytes();
         entry.previous = latest;
@@ -41,6 +112,15 @@ public final class UnackedMessages {
     }
 
     public void remove(QueueEntry entry) {
+        if (isPageable(entry)) {
+            pageableBytes -= entry.message.sizeBytes();
+            removeDeferred(entry);
+        } else if (!entry.message.hasContent()) {
+            pagedOutBytes -= entry.message.sizeBytes() - Message.OVERHEAD_BYTES;
+        }
+        if (unexamined == entry) {
+            unexamined = entry.next;
+        }
         size--;
         sizeBytes -= entry.message.sizeBytes();
         if (entry.previous == null) {

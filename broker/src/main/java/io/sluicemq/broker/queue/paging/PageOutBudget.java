@@ -18,11 +18,11 @@ public final class PageOutBudget {
         return journalFull;
     }
 
-    void onJournalFull() {
+    public void onJournalFull() {
         journalFull = true;
     }
 
-    void spend(long writtenBytes) {
+    public void spend(long writtenBytes) {
         messages--;
         bytes -= writtenBytes;
     }

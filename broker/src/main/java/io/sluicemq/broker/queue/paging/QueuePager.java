@@ -69,6 +69,7 @@ public final class QueuePager implements PagedMessageExpiry {
     private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(60));
     private final PagedMessageCharges charges;
     private final UnackedMessages unacked;
+    private final UnackedMessagePager unackedPager;
     private final QueueConsumers consumers;
     private final PagedEntryMapper mapper;
     private final DequeueHandler dequeue;
@@ -86,8 +87,6 @@ public final class QueuePager implements PagedMessageExpiry {
     private long loaded;
     private int generation;
     private boolean backingOff;
-    /** Whether expired messages are being read for dead-lettering. */
-    private boolean expiring;
 
     /**
      * @param hasDemand whether a consumer or get wants the head of the queue
@@ -101,6 +100,7 @@ public final class QueuePager implements PagedMessageExpiry {
         this.ready = ready;
         this.loop = queue.loop();
         this.unacked = unacked;
+        this.unackedPager = new UnackedMessagePager(queue, unacked, consumers, onReadCompleted);
         this.consumers = consumers;
         this.mapper = mapper;
         this.dequeue = dequeue;
@@ -108,6 +108,7 @@ public final class QueuePager implements PagedMessageExpiry {
         this.hasDemand = hasDemand;
         this.onReadCompleted = onReadCompleted;
         this.charges = new PagedMessageCharges(loop);
+        dequeue.deadLetterBacklog().enablePaging(onReadCompleted, this::logReadFailure);
     }
 
     public int resident() {
@@ -157,6 +158,11 @@ public final class QueuePager implements PagedMessageExpiry {
         if (needsPageOut()) {
             queue.journal().requestPageOut();
         }
+    }
+
+    /** Requests an asynchronous page-out if too many unacknowledged messages are in memory. */
+    public void trimUnacked() {
+        unackedPager.trim();
     }
 
     // ---- page-out
@@ -249,8 +255,7 @@ public final class QueuePager implements PagedMessageExpiry {
     private void pageOut(int level, PageOutBudget budget) {
         int min = level == ready.highest() ? minResident() : 0;
         while (exceeds(0, 0) && ready.resident(level) > min && !budget.isExhausted()) {
-            // A requeued message stays resident while an earlier one may still be requeued.
-            QueueEntry entry = ready.last(level, unacked.size() == 0);
+            QueueEntry entry = ready.last(level);
             if (entry == null) {
                 return;
             }
@@ -270,18 +275,25 @@ public final class QueuePager implements PagedMessageExpiry {
                 location = position + PagedIndex.TRANSIENT;
                 share = queue.journal().lastRecordBytes();
             }
-            Message message = entry.message;
             budget.spend(entry.isJournaled() ? 0 : share);
+            moveToIndex(level, entry, location, share);
+            queue.memory().release(entry.message);
+        }
+    }
+
+    /** Moves a level's last resident entry to the head of its paged index, without releasing its memory. */
+    private void moveToIndex(int level, QueueEntry entry, long location, int share) {
+        Message message = entry.message;
+        boolean inMemory = location == PagedIndex.IN_MEMORY;
+        ready.remove(entry);
+        ready.openPaged(level).prepend(
+                entry.sequence, location, share, message.headerBytes(), message.bodyBytes(), entry.expiresAtMillis,
+                inMemory ? message : null);
+        ready.addPagedCount(1);
+        mapper.onPagedOut(entry, inMemory ? PagedIndex.pinnedKey(level, entry.sequence) : location);
+        if (!inMemory) {
             queue.metrics().onPagedOut(message.sizeBytes());
-            ready.remove(entry);
-            ready.openPaged(level).prepend(
-                    entry.sequence, location, share, message.header().length, message.body().length,
-                    entry.expiresAtMillis,
-                    null);
-            ready.addPagedCount(1);
-            mapper.onPagedOut(entry, location);
             charges.put(PagedIndex.position(location), message.charge());
-            queue.memory().release(message);
         }
     }
 
@@ -334,8 +346,9 @@ public final class QueuePager implements PagedMessageExpiry {
             }
         }
         if (bytes != indexBytes) {
-            queue.memory().addIndexBytes(bytes - indexBytes);
+            long delta = bytes - indexBytes;
             indexBytes = bytes;
+            queue.memory().addIndexBytes(delta);
         }
     }
 
@@ -362,7 +375,7 @@ public final class QueuePager implements PagedMessageExpiry {
     private boolean mayLoad(int level, boolean deliverable) {
         int resident = ready.resident(level);
         if (queue.memory().isMemoryLow() || freeBytes() <= 0 || freeMessages() <= 0) {
-            return !deliverable && unacked.size() <= MAX_UNSETTLED_ON_LOW_MEMORY;
+            return !deliverable && mayAddUnacked();
         }
         return !deliverable
                 // Otherwise messages read ahead would be paged out again at once.
@@ -372,6 +385,10 @@ public final class QueuePager implements PagedMessageExpiry {
                         && (maxBytes == NONE
                                 || freeBytes() >= Math.max(maxBytes / MIN_FREE_DIVISOR, firstBytes(level)))
                         && (maxMessages == NONE || freeMessages() >= maxMessages / MIN_FREE_DIVISOR);
+    }
+
+    private boolean mayAddUnacked() {
+        return unacked.size() <= MAX_UNSETTLED_ON_LOW_MEMORY && !unackedPager.isBehind();
     }
 
     private long firstBytes(int level) {
@@ -405,7 +422,8 @@ public final class QueuePager implements PagedMessageExpiry {
         if (toRead == 0) {
             loop.execute(() -> load.onComplete(0, null));
         } else {
-            queue.journal().read(positions, toRead, load);
+            long bytes = ready.paged(level).bytesToRead(sequences[0], sequences[count - 1]);
+            queue.journal().read(positions, toRead, bytes, load);
         }
     }
 
@@ -557,29 +575,49 @@ public final class QueuePager implements PagedMessageExpiry {
         }
     }
 
+    /**
+     * Moves the resident messages that follow an entry to the paged index, so that it can be requeued there. Returns
+     * those whose memory must be released.
+     */
+    private List<Message> pageOutAfter(int level, QueueEntry entry) {
+        List<Message> pagedOut = new ArrayList<>();
+        QueueEntry last = ready.last(level);
+        while (last != null && last.sequence > entry.sequence) {
+            moveToIndex(level, last, last.position, last.isJournaled() ? last.share : 0);
+            if (last.isJournaled()) {
+                pagedOut.add(last.message);
+            }
+            last = ready.last(level);
+        }
+        return pagedOut;
+    }
+
     /** Reinserts a requeued message into the paged index. */
     public void requeue(QueueEntry entry) {
         int level = ready.level(entry);
+        List<Message> pagedOut = pageOutAfter(level, entry);
         Message message = entry.message;
         long location = entry.position;
         int share = entry.share;
-        if (!entry.isJournaled()) {
+        if (location == QueueEntry.NOT_JOURNALED) {
             long written =
                     consumers.allowTransientPaging() ? queue.journal().writeTransient(message) : QueueJournal.TOO_LARGE;
             location = written < 0 ? PagedIndex.IN_MEMORY : written + PagedIndex.TRANSIENT;
             share = written < 0 ? 0 : queue.journal().lastRecordBytes();
         }
         boolean inMemory = location == PagedIndex.IN_MEMORY;
-        ready.paged(level).insert(
-                entry.sequence, location, share, message.header().length, message.body().length, entry.expiresAtMillis,
+        ready.openPaged(level).insert(
+                entry.sequence, location, share, message.headerBytes(), message.bodyBytes(), entry.expiresAtMillis,
                 inMemory ? message : null);
         ready.addPagedCount(1);
         mapper.saveState(entry, inMemory ? PagedIndex.pinnedKey(level, entry.sequence) : location);
         if (!inMemory) {
             charges.put(PagedIndex.position(location), message.charge());
-            queue.memory().release(message);
+            pagedOut.add(message);
         }
         updateMemoryUsage();
+        // Last, because freed memory may resume producers, which re-enter the queue.
+        pagedOut.forEach(dequeue::releaseMemory);
     }
 
     /** Returns whether a page-in is in flight or would start on demand. */
@@ -599,7 +637,7 @@ public final class QueuePager implements PagedMessageExpiry {
 
     /** Returns whether reads for filtering consumers are currently allowed. */
     public boolean mayScan() {
-        return !backingOff && (!queue.memory().isMemoryLow() || unacked.size() <= MAX_UNSETTLED_ON_LOW_MEMORY);
+        return !backingOff && (!queue.memory().isMemoryLow() || mayAddUnacked());
     }
 
     /** Returns the byte limit of one read for filtering consumers. */
@@ -679,7 +717,7 @@ public final class QueuePager implements PagedMessageExpiry {
 
     @Override
     public long nextExpiry() {
-        if (expiring || queue.deadLetters().hasBlockedDeadLetters()) {
+        if (dequeue.deadLetterBacklog().size() > 0 || queue.deadLetters().hasBlockedDeadLetters()) {
             return QueueEntry.NEVER;
         }
         long soonest = QueueEntry.NEVER;
@@ -694,7 +732,7 @@ public final class QueuePager implements PagedMessageExpiry {
 
     @Override
     public void expireDue(long nowMillis, boolean deadLetters) {
-        if (expiring || deadLetters && queue.deadLetters().hasBlockedDeadLetters()) {
+        if (dequeue.deadLetterBacklog().size() > 0 || deadLetters && queue.deadLetters().hasBlockedDeadLetters()) {
             return; // the timer is set again afterwards
         }
         List<ExpiredPagedMessage> due = new ArrayList<>();
@@ -708,134 +746,35 @@ public final class QueuePager implements PagedMessageExpiry {
             index.removeExpired(nowMillis, 0, max,
                     (sequence, location, share, headerBytes, bodyBytes, expires, message) -> {
                         due.add(new ExpiredPagedMessage(
-                                location, share, sizeBytes(headerBytes, bodyBytes), message,
+                                priority, location, share, headerBytes, bodyBytes, expires, message,
                                 message == null ? charges.take(PagedIndex.position(location)) : message.charge()));
-                        if (deadLetters) {
-                            journaled.addDeadLetter(priority, location, share, headerBytes, bodyBytes, expires);
-                        }
                         ready.addPagedCount(-1);
                         mapper.onRemoved(key(priority, sequence, location), bodyBytes, expires);
                     });
         }
         updateMemoryUsage();
-        if (due.isEmpty()) {
-            return;
-        }
-        if (!deadLetters) {
-            for (ExpiredPagedMessage each : due) {
-                each.remove(null);
-            }
-            return;
-        }
-        expiring = true;
-        readExpired(due);
+        due.forEach(each -> expire(each, deadLetters));
     }
 
-    private void readExpired(List<ExpiredPagedMessage> due) {
-        if (queue.isRemoved()) {
-            expiring = false;
-            due.forEach(each -> each.remove(null));
-            return;
-        }
-        long[] positions = new long[due.size()];
-        int toRead = 0;
-        for (ExpiredPagedMessage each : due) {
-            if (each.message == null) {
-                each.readPosition = journaled.deadLetterPosition(each.position);
-                positions[toRead++] = each.readPosition;
-            }
-        }
-        ExpiredReadCallback load = new ExpiredReadCallback(due);
-        if (toRead == 0) {
-            load.onComplete(0, null);
+    /** @param message null unless pinned */
+    private record ExpiredPagedMessage(
+            int level, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis, Message message,
+            MessageCapacityCharge charge) {}
+
+    private void expire(ExpiredPagedMessage expired, boolean deadLetters) {
+        int bytes = sizeBytes(expired.headerBytes, expired.bodyBytes);
+        if (expired.message != null) {
+            queue.memory().release(expired.message);
+            dequeue.deadLetter(expired.message, DeadLetterEvent.Reason.EXPIRED, QueueEntry.NOT_JOURNALED, 0,
+                    expired.expiresAtMillis, null);
+        } else if (deadLetters) {
+            journaled.addDeadLetter(expired.level, expired.location, expired.share, expired.headerBytes,
+                    expired.bodyBytes, expired.expiresAtMillis);
+            dequeue.deadLetterBacklog().addExpired(expired.location, expired.share, bytes, expired.charge);
         } else {
-            queue.journal().read(positions, toRead, load);
-        }
-    }
-
-    private final class ExpiredPagedMessage {
-
-        private final long position;
-        private final boolean isTransient;
-        private final int share;
-        private final int sizeBytes;
-        private final Message message;
-        private final MessageCapacityCharge charge;
-        private long readPosition;
-
-        ExpiredPagedMessage(long location, int share, int sizeBytes, Message message, MessageCapacityCharge charge) {
-            this.position = PagedIndex.position(location);
-            this.isTransient = PagedIndex.isTransient(location);
-            this.share = share;
-            this.sizeBytes = sizeBytes;
-            this.message = message;
-            this.charge = charge;
-        }
-
-        /** Dead-letters the given message, or drops this one if the argument is null. */
-        void remove(Message deadLetter) {
-            if (message != null) {
-                queue.memory().release(message);
-            }
-            boolean durable = !isTransient && position != QueueEntry.NOT_JOURNALED;
-            if (isTransient) {
-                queue.journal().releaseTransient(journaled.completeDeadLetter(position), share);
-            }
-            if (deadLetter != null) {
-                deadLetter.charge(charge);
-                dequeue.correctSize(deadLetter, sizeBytes);
-                queue.deadLetters().deadLetter(
-                        deadLetter, DeadLetterEvent.Reason.EXPIRED,
-                        durable ? position : QueueEntry.NOT_JOURNALED, share, null);
-                return;
-            }
-            dequeue.releaseAccounts(sizeBytes, charge);
+            dequeue.releaseAccounts(bytes, expired.charge);
             queue.metrics().onDropped(DeadLetterEvent.Reason.EXPIRED);
-            if (durable) {
-                queue.journal().recordRemoval(journaled.completeDeadLetter(position), share, null);
-            }
-        }
-    }
-
-    private final class ExpiredReadCallback implements QueueJournal.MessageReadCallback {
-
-        private final List<ExpiredPagedMessage> due;
-        private int next;
-
-        ExpiredReadCallback(List<ExpiredPagedMessage> due) {
-            this.due = due;
-        }
-
-        @Override
-        public void onMessage(Message deadLetter) {
-            removePinned();
-            due.get(next++).remove(deadLetter);
-        }
-
-        /** Handles the pinned messages between those that are read. */
-        private void removePinned() {
-            while (next < due.size() && due.get(next).message != null) {
-                ExpiredPagedMessage each = due.get(next++);
-                each.remove(each.message);
-            }
-        }
-
-        @Override
-        public void onComplete(int messages, IOException failure) {
-            removePinned();
-            if (next == due.size()) {
-                expiring = false;
-                onReadCompleted.run();
-                return;
-            }
-            List<ExpiredPagedMessage> rest = new ArrayList<>(due.subList(next, due.size()));
-            ExpiredPagedMessage first = rest.getFirst();
-            if (failure != null && journaled.deadLetterPosition(first.position) == first.readPosition) {
-                logReadFailure(failure);
-                loop.schedule(RETRY_NANOS, () -> readExpired(rest));
-            } else {
-                readExpired(rest);
-            }
+            dequeue.removeFromJournal(expired.location, expired.share, false, null);
         }
     }
 

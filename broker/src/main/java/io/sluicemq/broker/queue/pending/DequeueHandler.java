@@ -12,6 +12,7 @@ import io.sluicemq.broker.queue.consumer.UndeliverableHereIndex;
 import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.ExpiryIndex;
+import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.options.QueueOptions;
 
@@ -34,6 +35,7 @@ public final class DequeueHandler {
     private final Loop loop;
     private final CapacityAccount account;
     private final UndeliverableHereIndex undeliverable;
+    private final DeadLetterBacklog deadLetterBacklog;
 
     public DequeueHandler(
             QueueContext queue, ReadyMessages ready, PendingMessages pending, ExpiryIndex expiryIndex,
@@ -47,6 +49,11 @@ public final class DequeueHandler {
         this.loop = queue.loop();
         this.account = queue.account();
         this.undeliverable = undeliverable;
+        this.deadLetterBacklog = new DeadLetterBacklog(queue, journaled, this);
+    }
+
+    public DeadLetterBacklog deadLetterBacklog() {
+        return deadLetterBacklog;
     }
 
     /**
@@ -58,12 +65,12 @@ public final class DequeueHandler {
     public void remove(QueueEntry entry, boolean recorded, Completion completion) {
         markRemoved(entry);
         release(entry.message);
-        removeFromJournal(entry, recorded, completion);
+        removeFromJournal(entry.position, entry.share, recorded, completion);
     }
 
     public void removePresettled(QueueEntry entry) {
         release(entry.message);
-        removeFromJournal(entry, false, null);
+        removeFromJournal(entry.position, entry.share, false, null);
     }
 
     private void markRemoved(QueueEntry entry) {
@@ -92,7 +99,16 @@ public final class DequeueHandler {
 
     private void release(Message message) {
         releaseAccounts(message);
-        queue.memory().release(message);
+        releaseMemory(message);
+    }
+
+    /** Releases a retained message, or the placeholder of a paged-out one, from message memory. */
+    public void releaseMemory(Message message) {
+        if (message.hasContent()) {
+            queue.memory().release(message);
+        } else {
+            queue.memory().addIndexBytes(-Message.OVERHEAD_BYTES);
+        }
     }
 
     public void releaseAccounts(Message message) {
@@ -117,15 +133,20 @@ public final class DequeueHandler {
         }
     }
 
-    private void removeFromJournal(QueueEntry entry, boolean recorded, Completion completion) {
-        if (!entry.isJournaled()) {
+    /** Removes the record at a {@link PagedIndex} location, if any; see {@link #remove}. */
+    public void removeFromJournal(long location, int share, boolean recorded, Completion completion) {
+        boolean isTransient = PagedIndex.isTransient(location);
+        if (isTransient) {
+            queue.journal().releaseTransient(PagedIndex.position(location), share);
+        }
+        if (isTransient || location == QueueEntry.NOT_JOURNALED) {
             if (completion != null) {
                 completion.succeed(loop);
             }
         } else if (recorded) {
-            queue.journal().releaseRecord(entry.position, entry.share, completion);
+            queue.journal().releaseRecord(location, share, completion);
         } else {
-            queue.journal().recordRemoval(entry.position, entry.share, completion);
+            queue.journal().recordRemoval(location, share, completion);
         }
     }
 
@@ -139,7 +160,7 @@ public final class DequeueHandler {
     /** Dead-letters or drops an entry that is no longer ready. */
     public void deadLetter(QueueEntry entry, DeadLetterEvent.Reason reason, Completion completion) {
         markRemoved(entry);
-        queue.memory().release(entry.message);
+        releaseMemory(entry.message);
         deadLetter(entry.message, reason, entry.position, entry.share, entry.expiresAtMillis, completion);
     }
 
@@ -151,22 +172,18 @@ public final class DequeueHandler {
         if (options.deadLetters(reason)
                 && (reason != DeadLetterEvent.Reason.MAX_LENGTH || !isDeadLetterBacklogFull())) {
             journaled.addDeadLetter(
-                    ready.level(message.priority()), position, share, message.header().length, message.body().length,
+                    ready.level(message.priority()), position, share, message.headerBytes(), message.bodyBytes(),
                     expiresAtMillis);
-            queue.deadLetters().deadLetter(message, reason, position, share, completion);
+            deadLetterBacklog.add(message, reason, position, share, completion);
             return;
         }
         releaseAccounts(message);
         queue.metrics().onDropped(reason);
-        if (position != QueueEntry.NOT_JOURNALED) {
-            queue.journal().recordRemoval(position, share, completion);
-        } else if (completion != null) {
-            completion.succeed(loop);
-        }
+        removeFromJournal(position, share, false, completion);
     }
 
     /** Returns whether so many dead letters are blocked that consumers must not cause more. */
     public boolean isDeadLetterBacklogFull() {
-        return options.deadLetters() && queue.deadLetters().blockedDeadLetters() >= MAX_BLOCKED_DEAD_LETTERS;
+        return options.deadLetters() && deadLetterBacklog.blockedCount() >= MAX_BLOCKED_DEAD_LETTERS;
     }
 }

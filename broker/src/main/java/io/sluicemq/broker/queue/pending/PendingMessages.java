@@ -65,7 +65,7 @@ public final class PendingMessages {
     }
 
     public void onAdded(QueueEntry entry) {
-        onAdded(entry.message.body().length, entry.expiresAtMillis);
+        onAdded(entry.message.bodyBytes(), entry.expiresAtMillis);
     }
 
     /** Counts a resident or paged message that became ready. */
@@ -78,7 +78,7 @@ public final class PendingMessages {
     }
 
     public void onRemoved(QueueEntry entry) {
-        onRemoved(entry.message.body().length, entry.expiresAtMillis);
+        onRemoved(entry.message.bodyBytes(), entry.expiresAtMillis);
         if (throttle.isActive()) {
             throttle.onRemoved(ready.size(), bodyBytes);
         }

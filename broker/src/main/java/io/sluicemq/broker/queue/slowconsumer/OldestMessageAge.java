@@ -91,7 +91,7 @@ public final class OldestMessageAge {
             }
         }
         reading = true;
-        journal.read(heads.positions, count, heads);
+        journal.read(heads.positions, count, heads.bytes, heads);
     }
 
     private final class HeadReadCallback implements QueueJournal.MessageReadCallback {
@@ -101,6 +101,7 @@ public final class OldestMessageAge {
         private final long[] positions;
         private int requested;
         private int received;
+        private long bytes;
 
         HeadReadCallback(int count) {
             levels = new int[count];
@@ -113,6 +114,7 @@ public final class OldestMessageAge {
             levels[requested] = level;
             sequences[requested] = index.firstSequence();
             positions[requested] = index.firstPosition();
+            bytes += index.bytesToRead(index.firstSequence(), index.firstSequence());
             requested++;
         }
 

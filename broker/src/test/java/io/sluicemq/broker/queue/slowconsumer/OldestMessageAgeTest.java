@@ -46,7 +46,7 @@ class OldestMessageAgeTest {
                     for (int i = 0; i < (int) args[1]; i++) {
                         positions.add(((long[]) args[0])[i]);
                     }
-                    reads.add(new Read(positions, (QueueJournal.MessageReadCallback) args[2]));
+                    reads.add(new Read(positions, (QueueJournal.MessageReadCallback) args[3]));
                     return null;
                 });
     }

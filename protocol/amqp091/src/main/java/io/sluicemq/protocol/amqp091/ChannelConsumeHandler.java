@@ -45,6 +45,8 @@ final class ChannelConsumeHandler {
     private long lastConsumerNumber;
     /** Tags up to this one may have been revoked from a slow consumer; the client can still acknowledge them. */
     private long maxRevokedTag;
+    /** Set once basic.recover requeues a paged-out message, so that later messages do not overtake it. */
+    private boolean recoverRequeues;
 
     ChannelConsumeHandler(Amqp091Channel channel, Amqp091Connection connection) {
         this.channel = channel;
@@ -358,6 +360,7 @@ final class ChannelConsumeHandler {
         }
         long deliveryTag = ++lastDeliveryTag;
         if (!delivery.settled()) {
+            delivery.releaseMessage();
             unacked.add(deliveryTag, delivery, consumer);
             if (consumer != null) {
                 limiter.onSent();
@@ -437,6 +440,7 @@ final class ChannelConsumeHandler {
         Message message = delivery.message();
         long deliveryTag = ++lastDeliveryTag;
         if (!delivery.settled()) {
+            delivery.releaseMessage();
             unacked.add(deliveryTag, delivery, null);
         }
         FrameEncoder.basicGetOk(
@@ -540,12 +544,16 @@ final class ChannelConsumeHandler {
         if (method == MethodId.BASIC_RECOVER) {
             FrameEncoder.basicRecoverOk(connection.out(), channel.number());
         }
+        recoverRequeues = false;
         unacked.removeUpTo(lastDeliveryTag, requeues ? requeue : resend);
         limiter.dispatch();
     }
 
     private void resend(long tag, Delivery delivery, ChannelConsumer consumer) {
         if (consumer == null || consumer.ended()) {
+            settle(delivery, consumer, Outcome.REQUEUED);
+        } else if (recoverRequeues || !delivery.reacquireMessage()) {
+            recoverRequeues = true;
             settle(delivery, consumer, Outcome.REQUEUED);
         } else {
             limiter.onSettled();

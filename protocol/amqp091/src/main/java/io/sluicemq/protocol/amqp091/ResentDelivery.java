@@ -17,6 +17,16 @@ record ResentDelivery(Delivery original) implements Delivery {
     }
 
     @Override
+    public void releaseMessage() {
+        original.releaseMessage();
+    }
+
+    @Override
+    public boolean reacquireMessage() {
+        return original.reacquireMessage();
+    }
+
+    @Override
     public String queue() {
         return original.queue();
     }

@@ -548,6 +548,7 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
         current.begin(delivery, id, tag, resumed, settled);
         begun++;
         if (!settled) {
+            delivery.releaseMessage();
             session().sent().add(id, new OutgoingDelivery(this, id, tag, delivery));
         }
     }

@@ -49,6 +49,16 @@ final class CrossConnectionDelivery implements Delivery {
     }
 
     @Override
+    public void releaseMessage() {
+        delivery.releaseMessage();
+    }
+
+    @Override
+    public boolean reacquireMessage() {
+        return delivery.reacquireMessage();
+    }
+
+    @Override
     public String queue() {
         return delivery.queue();
     }

@@ -69,12 +69,17 @@ final class OutgoingResumeState {
         };
         Map<Long, DeliveryState> known = statesByTag(unsettled);
         epoch = retained.epoch() + 1;
+        boolean resending = resend;
         for (SuspendedLinkState.Outgoing each : retained.outgoing()) {
             Delivery delivery = new CrossConnectionDelivery(current, each.loop(), each.delivery(), link::consumer);
             boolean isKnown = known.containsKey(each.tag());
             DeliveryState state = known.get(each.tag());
             Outcome outcome = isKnown ? ConsumerDispositionHandler.outcome(state) : null;
-            boolean requeue = outcome == null && !(isKnown && resend);
+            if (resending && isKnown && outcome == null) {
+                // A paged-out message is requeued, and so are the later ones, which would otherwise overtake it.
+                resending = delivery.reacquireMessage();
+            }
+            boolean requeue = outcome == null && !(isKnown && resending);
             if (outcome != null && CrossConnectionDelivery.isUndeliverableHere(outcome)) {
                 undeliverable.add(new UndeliverableHere(delivery, outcome));
             } else if (outcome != null || requeue) {

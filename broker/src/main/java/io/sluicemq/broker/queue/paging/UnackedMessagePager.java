@@ -1,0 +1,137 @@
+package io.sluicemq.broker.queue.paging;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.consumer.QueueConsumers;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.UnackedMessages;
+
+/**
+ * Pages out a queue's unacknowledged messages, oldest first, once they have reached their consumer's socket. It starts
+ * when message memory is more than half full and the queue exceeds its share. The entry stays, with a placeholder for
+ * the message, which is read again only if it is requeued or dead-lettered.
+ *
+ * <p>It schedules its own work, one {@link PageOutBudget} per iteration, because persistent messages must be able to
+ * leave memory while other page-outs wait for journal capacity.
+ */
+@LoopOwned
+final class UnackedMessagePager {
+
+    /** While memory is low, page-in stops above this size of unacknowledged messages in memory. */
+    private static final long MAX_BYTES_ON_LOW_MEMORY = 4 << 20;
+
+    private final QueueContext queue;
+    private final UnackedMessages unacked;
+    private final QueueConsumers consumers;
+    private final Runnable resumePageIn;
+    private boolean running;
+    /** Whether a deferred entry may have become pageable since the current pass started. */
+    private boolean requested;
+    private boolean journalFull;
+
+    UnackedMessagePager(QueueContext queue, UnackedMessages unacked, QueueConsumers consumers, Runnable resumePageIn) {
+        this.queue = queue;
+        this.unacked = unacked;
+        this.consumers = consumers;
+        this.resumePageIn = resumePageIn;
+    }
+
+    /** Returns whether page-in must wait, because deliveries would add to memory that cannot be freed. */
+    boolean isBehind() {
+        return queue.memory().isMemoryLow()
+                && (unacked.pageableBytes() > MAX_BYTES_ON_LOW_MEMORY || journalFull && exceedsShare());
+    }
+
+    private boolean exceedsShare() {
+        if (queue.isRemoved()) {
+            return unacked.pageableBytes() > 0;
+        }
+        QueueMemoryAccounting memory = queue.memory();
+        long share = memory.isMemoryLow() ? memory.lowMemoryResidentBytes() / 2 : memory.maxResidentBytes();
+        return unacked.pageableBytes() > share;
+    }
+
+    /** Starts an asynchronous pass if too much is in memory. */
+    void trim() {
+        if ((queue.memory().isMemoryTight() || queue.isRemoved()) && exceedsShare()) {
+            requested = true;
+            if (!running) {
+                running = true;
+                queue.loop().execute(this::startPass);
+            }
+        }
+    }
+
+    private void startPass() {
+        requested = false;
+        continuePass(unacked.deferredCount());
+    }
+
+    private void continuePass(int deferred) {
+        boolean wasBehind = isBehind();
+        PageOutBudget budget = new PageOutBudget();
+        int retries = deferred;
+        while (!budget.isExhausted() && exceedsShare()) {
+            boolean retry = retries > 0 && unacked.deferredCount() > 0;
+            retries = retry ? retries - 1 : 0;
+            QueueEntry entry = retry ? unacked.nextDeferred() : unacked.nextUnexamined();
+            if (entry == null) {
+                break;
+            }
+            budget.spend(UnackedMessages.isPageable(entry) ? pageOut(entry) : 0);
+        }
+        if (budget.isExhausted()) {
+            int remaining = retries;
+            queue.loop().execute(() -> continuePass(remaining));
+        } else {
+            running = false;
+            if (requested) {
+                trim();
+            }
+        }
+        if (wasBehind && !isBehind()) {
+            resumePageIn.run();
+        }
+    }
+
+    /** Pages out or defers an entry; returns the bytes written. */
+    private int pageOut(QueueEntry entry) {
+        // The messages of a deleted queue are never read again.
+        boolean needsRecord = !entry.isJournaled() && !queue.isRemoved();
+        if (!entry.isSent() || needsRecord && !write(entry)) {
+            unacked.defer(entry);
+            return 0;
+        }
+        Message message = entry.message;
+        unacked.dropContent(entry);
+        queue.metrics().onPagedOut(message.sizeBytes());
+        queue.memory().addIndexBytes(Message.OVERHEAD_BYTES);
+        queue.memory().release(message);
+        return needsRecord ? entry.share : 0;
+    }
+
+    private boolean write(QueueEntry entry) {
+        if (journalFull || !consumers.allowTransientPaging()) {
+            return false;
+        }
+        long position = queue.journal().writeTransient(entry.message);
+        if (position >= 0) {
+            entry.position = position + PagedIndex.TRANSIENT;
+            entry.share = queue.journal().lastRecordBytes();
+        } else if (position == QueueJournal.JOURNAL_FULL) {
+            journalFull = true;
+            queue.journal().whenWritable(this::onJournalWritable);
+        }
+        return position >= 0;
+    }
+
+    private void onJournalWritable() {
+        journalFull = false;
+        trim();
+        resumePageIn.run();
+    }
+}

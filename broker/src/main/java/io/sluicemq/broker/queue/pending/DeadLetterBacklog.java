@@ -1,0 +1,209 @@
+package io.sluicemq.broker.queue.pending;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/**
+ * Passes a queue's dead letters to its dead-letter sink, in order. A dead letter waits here while its message is
+ * read from the journal, or while blocked dead letters fill the queue's share of memory. Beyond that share, waiting
+ * messages are paged out. {@link JournaledMessages} tracks their records for checkpoints and compaction.
+ *
+ * <p>Invariant: while a dead letter waits, a task or read is pending, or the sink has a blocked dead letter whose
+ * completion calls {@link #resume}.
+ */
+@LoopOwned
+public final class DeadLetterBacklog {
+
+    private static final int BATCH = 256;
+    private static final long BATCH_BYTES = 1 << 20;
+    private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    /**
+     * @param message null if it is paged out
+     * @param location its {@link PagedIndex} location when it was added
+     */
+    private record WaitingDeadLetter(
+            Message message, long location, int share, int sizeBytes, MessageCapacityCharge charge,
+            DeadLetterEvent.Reason reason, Completion completion) {
+
+        int memoryBytes() {
+            return message == null ? Message.OVERHEAD_BYTES : sizeBytes;
+        }
+    }
+
+    private final QueueContext queue;
+    private final JournaledMessages journaled;
+    private final DequeueHandler dequeue;
+    private final ArrayDeque<WaitingDeadLetter> waiting = new ArrayDeque<>(0);
+    /** Null if the broker has no journal; nothing waits then. */
+    private Runnable onProgress;
+    private Consumer<IOException> onReadFailed;
+    private long memoryBytes;
+    /** Whether a task, read or retry is pending. */
+    private boolean busy;
+
+    DeadLetterBacklog(QueueContext queue, JournaledMessages journaled, DequeueHandler dequeue) {
+        this.queue = queue;
+        this.journaled = journaled;
+        this.dequeue = dequeue;
+    }
+
+    /** Sets the callbacks for the end of each batch and for a read failure, which is retried after 5 seconds. */
+    public void enablePaging(Runnable progress, Consumer<IOException> readFailed) {
+        onProgress = progress;
+        onReadFailed = readFailed;
+    }
+
+    public int size() {
+        return waiting.size();
+    }
+
+    /** Returns the number of dead letters that are blocked by a full address, or wait behind one that is. */
+    int blockedCount() {
+        int blocked = queue.deadLetters().blockedDeadLetters();
+        return blocked == 0 ? 0 : blocked + waiting.size();
+    }
+
+    private long freeBytes() {
+        return queue.memory().maxResidentBytes() - queue.deadLetters().blockedDeadLetterBytes();
+    }
+
+    /** Adds a message or placeholder. Its record, if any, must be registered as a pending dead letter. */
+    void add(Message message, DeadLetterEvent.Reason reason, long location, int share, Completion completion) {
+        if (onProgress == null || waiting.isEmpty() && message.hasContent() && freeBytes() > 0) {
+            queue.deadLetters().deadLetter(message, reason, location, share, completion);
+            return;
+        }
+        boolean resident = message.hasContent() && memoryBytes + message.sizeBytes() <= freeBytes();
+        long stored = location;
+        int storedShare = share;
+        if (!resident && location == PagedIndex.IN_MEMORY) {
+            long position = queue.journal().writeTransient(message);
+            resident = position < 0;
+            if (!resident) {
+                stored = position + PagedIndex.TRANSIENT;
+                storedShare = queue.journal().lastRecordBytes();
+                journaled.addDeadLetter(
+                        0, stored, storedShare, message.headerBytes(), message.bodyBytes(), QueueEntry.NEVER);
+            }
+        }
+        if (!resident && message.hasContent()) {
+            queue.metrics().onPagedOut(message.sizeBytes());
+        }
+        append(new WaitingDeadLetter(resident ? message : null, stored, storedShare, message.sizeBytes(),
+                message.charge(), reason, completion));
+    }
+
+    /** Like {@link #add}, for a message that expired in the paged index. */
+    public void addExpired(long location, int share, int sizeBytes, MessageCapacityCharge charge) {
+        append(new WaitingDeadLetter(null, location, share, sizeBytes, charge, DeadLetterEvent.Reason.EXPIRED, null));
+    }
+
+    private void append(WaitingDeadLetter deadLetter) {
+        waiting.add(deadLetter);
+        addMemory(deadLetter.memoryBytes());
+        resume();
+    }
+
+    private void addMemory(long delta) {
+        memoryBytes += delta;
+        queue.memory().addIndexBytes(delta);
+    }
+
+    /** Continues asynchronously if the sink can take more dead letters. */
+    public void resume() {
+        if (!busy && !waiting.isEmpty() && freeBytes() > 0) {
+            busy = true;
+            queue.loop().execute(() -> new DeadLetterBatch().start());
+        }
+    }
+
+    private long currentPosition(WaitingDeadLetter deadLetter) {
+        return journaled.deadLetterPosition(PagedIndex.position(deadLetter.location));
+    }
+
+    private void sendFirst(Message message) {
+        // It stays first during these calls, so that a re-entrant dead letter cannot overtake it.
+        WaitingDeadLetter first = waiting.getFirst();
+        long position = first.location;
+        if (PagedIndex.isTransient(position)) {
+            queue.journal().releaseTransient(journaled.completeDeadLetter(PagedIndex.position(position)), first.share);
+            position = QueueEntry.NOT_JOURNALED;
+        }
+        addMemory(-first.memoryBytes());
+        dequeue.correctSize(message, first.sizeBytes);
+        waiting.removeFirst();
+        queue.deadLetters().deadLetter(message, first.reason, position, first.share, first.completion);
+    }
+
+    /** Sends the first waiting dead letters after reading those that are paged out. */
+    private final class DeadLetterBatch implements QueueJournal.MessageReadCallback {
+
+        private final long[] positions = new long[Math.min(BATCH, waiting.size())];
+        private final ArrayDeque<Message> messages = new ArrayDeque<>();
+        private int count;
+
+        void start() {
+            long free = Math.min(BATCH_BYTES, freeBytes());
+            long readBytes = 0;
+            int toRead = 0;
+            for (WaitingDeadLetter each : waiting) {
+                free -= each.sizeBytes;
+                if (count == positions.length || count > 0 && free < 0) {
+                    break;
+                }
+                count++;
+                if (each.message == null) {
+                    positions[toRead++] = currentPosition(each);
+                    readBytes += each.sizeBytes;
+                }
+            }
+            if (toRead == 0) {
+                onComplete(0, null);
+            } else {
+                queue.journal().read(positions, toRead, readBytes, this);
+            }
+        }
+
+        @Override
+        public void onMessage(Message message) {
+            messages.add(message);
+        }
+
+        @Override
+        public void onComplete(int read, IOException failure) {
+            for (int i = 0; i < count; i++) {
+                WaitingDeadLetter first = waiting.getFirst();
+                if (first.message == null && messages.isEmpty()) {
+                    break;
+                }
+                sendFirst(first.message == null ? messages.removeFirst().charge(first.charge) : first.message);
+            }
+            // If compaction has moved the record, the read is repeated at once.
+            if (failure != null && currentPosition(waiting.getFirst()) == positions[read]) {
+                onReadFailed.accept(failure);
+                queue.loop().schedule(RETRY_NANOS, this::finish);
+            } else {
+                finish();
+            }
+        }
+
+        private void finish() {
+            busy = false;
+            resume();
+            onProgress.run();
+        }
+    }
+}
