@@ -106,7 +106,7 @@ public final class DeadLetterPublisher {
         return admission.isIdle() ? 0 : admission.blockedRequests(queue).size();
     }
 
-    /** The size of the queue's messages waiting for address or journal capacity. */
+    /** The size of the queue's messages waiting for journal capacity or, unless uncharged, for address capacity. */
     public long blockedBytes(Queue queue) {
         return blockedBytes.getOrDefault(queue, 0L);
     }
@@ -232,6 +232,9 @@ public final class DeadLetterPublisher {
             }
             uncharged = true;
             replaced = forAnother;
+            if (countedBytes > 0) {
+                resumeSource(); // breaking the deadlock may require uncharging the messages behind this one too
+            }
             state(source.queue()).replaced += forAnother ? 1 : 0;
             source.queue().onDeadLettered(source.message());
             return source.message().sizeBytes();
@@ -245,7 +248,9 @@ public final class DeadLetterPublisher {
         @Override
         protected void onBlocked(CapacityAccount account) {
             wasBlocked = true;
-            countBlockedBytes();
+            if (!uncharged) {
+                countBlockedBytes();
+            }
             state(source.queue()).blockedCount++;
             recheckSourceGate();
             tryFreeCapacity(account);
@@ -341,13 +346,17 @@ public final class DeadLetterPublisher {
             if (wasBlocked) {
                 recheckSourceGate();
             }
-            if (countedBytes > 0) {
-                blockedBytes.merge(source.queue(), -countedBytes, Long::sum);
-                if (blockedBytes(source.queue()) == 0) {
-                    blockedBytes.remove(source.queue());
-                }
-                context.loop.atIterationEnd(source.queue()::onDeadLettersUnblocked);
+            if (wasBlocked || countedBytes > 0) {
+                resumeSource();
             }
+        }
+
+        private void resumeSource() {
+            if (countedBytes > 0 && blockedBytes.merge(source.queue(), -countedBytes, Long::sum) == 0) {
+                blockedBytes.remove(source.queue());
+            }
+            countedBytes = 0;
+            context.loop.atIterationEnd(source.queue()::onDeadLettersUnblocked);
         }
 
         @Override

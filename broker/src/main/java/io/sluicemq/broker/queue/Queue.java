@@ -347,6 +347,10 @@ public final class Queue implements QueueContext {
         return unacked.size();
     }
 
+    public long unsettledBytes() {
+        return unacked.sizeBytes();
+    }
+
     /** Returns the size of the unacknowledged messages, without the content that is paged out. */
     public long unsettledResidentBytes() {
         return unacked.residentBytes();

@@ -66,8 +66,18 @@ public final class HeapMeasuredBroker implements AutoCloseable {
         return start(arguments);
     }
 
+    /** Starts a broker with a data directory and the default configuration. */
+    public static HeapMeasuredBroker startWithHeap(int mebibytes) throws IOException {
+        return start(mebibytes, List.of(Files.createTempDirectory("sluicemq-process-").toString()));
+    }
+
     private static HeapMeasuredBroker start(List<String> arguments) throws IOException {
-        List<String> options = new ArrayList<>(List.of("-Xmx1g", LOGGING));
+        return start(1024, arguments);
+    }
+
+    private static HeapMeasuredBroker start(int heapMebibytes, List<String> arguments) throws IOException {
+        List<String> options = new ArrayList<>(List.of("-Xmx" + heapMebibytes + "m", LOGGING));
+        options.add("-XX:+ExitOnOutOfMemoryError");
         // Inherit the JIT level: tests favour startup time, full campaigns peak speed.
         if (ManagementFactory.getRuntimeMXBean().getInputArguments().contains(ChildJvm.QUICK_JIT)) {
             options.add(ChildJvm.QUICK_JIT);

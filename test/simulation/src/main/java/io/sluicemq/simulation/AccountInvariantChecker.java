@@ -1,5 +1,6 @@
 package io.sluicemq.simulation;
 
+import io.sluicemq.api.Message;
 import io.sluicemq.base.BoundedUsage;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressLimits;
@@ -55,6 +56,8 @@ final class AccountInvariantChecker {
                 idle && !broker.workers.isReady() && !view.waitsForJournal() && !deadLettersWaitForJournal();
         for (Queue queue : view.queues()) {
             checkLimit(queue.account(), quiescent);
+            statistics.pagedOut(queue.unsettledBytes() > queue.unsettledResidentBytes(),
+                    queue.deadLetterBacklog() > 0);
         }
         view.exchanges().forEach(account -> checkLimit(account, quiescent));
         if (view.virtualHost() != null) {
@@ -284,9 +287,11 @@ final class AccountInvariantChecker {
         Map<String, Long> deadLetterCount = deadLetterCount();
         long allMessages = 0;
         long allUnsettled = 0;
+        long backlog = 0;
         for (Queue queue : view.queues()) {
             CapacityAccount account = queue.account();
-            long waiting = deadLetterCount.getOrDefault(deadLetterProducer(queue), 0L);
+            long waiting = deadLetterCount.getOrDefault(deadLetterProducer(queue), 0L) + queue.deadLetterBacklog();
+            backlog += queue.deadLetterBacklog();
             QueueModel model = ledger.queue(queue.name());
             InvariantViolationError.unless(model == null || queue.ready() <= model.maxReady,
                     "%s has %d ready messages, limit is %d",
@@ -313,7 +318,7 @@ final class AccountInvariantChecker {
             }
         }
         long ofRemoved = view.counters().unsettledMessages() - allUnsettled;
-        long totalDeadLetters = deadLetterCount.values().stream().mapToLong(each -> each).sum();
+        long totalDeadLetters = backlog + deadLetterCount.values().stream().mapToLong(each -> each).sum();
         for (CapacityAccount exchange : view.exchanges()) {
             InvariantViolationError.unless(
                     exchange.usedMessages() - view.credit(exchange)[1] <= allMessages + ofRemoved + totalDeadLetters,
@@ -341,11 +346,32 @@ final class AccountInvariantChecker {
         return host + view.exchanges().stream().mapToLong(CapacityAccount::droppedMessages).sum();
     }
 
+    /**
+     * Checks at quiescence that the message content held by queues fits into the budget, whatever its state. Each
+     * loop may have 64 KiB that it has not reported.
+     *
+     * @param unsentBytes the deliveries that have not reached their sockets
+     */
+    void checkMemory(SimulationProfile plan, long unsentBytes) {
+        long bytes = 0;
+        for (Queue queue : view.queues()) {
+            bytes += queue.residentBytes() + queue.unsettledResidentBytes()
+                    - 2L * Message.OVERHEAD_BYTES * queue.unsettled();
+        }
+        // A message in several queues is charged once.
+        long used = Math.min(bytes, counters().messageBytes()) - unsentBytes;
+        InvariantViolationError.unless(used <= plan.memoryBytes() + plan.loops() * (64L << 10),
+                "queues keep %d bytes in memory with a budget of %d", used, plan.memoryBytes());
+    }
+
     /** Checks all queues at quiescence. */
     void checkAgainstModel() {
         Map<String, Long> deadLetterCount = deadLetterCount();
         for (Queue queue : view.queues()) {
-            checkAgainstModel(queue, deadLetterCount.getOrDefault(deadLetterProducer(queue), 0L));
+            InvariantViolationError.unless(queue.deadLetterBacklog() == 0 || view.deadLettersBlocked(queue),
+                    "%s has a dead-letter backlog although nothing is blocked", queue);
+            checkAgainstModel(queue,
+                    deadLetterCount.getOrDefault(deadLetterProducer(queue), 0L) + queue.deadLetterBacklog());
         }
     }
 

@@ -12,7 +12,9 @@ import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.store.JournalState;
 import io.sluicemq.store.disk.Disk;
@@ -166,8 +168,9 @@ final class SimulatedBroker {
     DrainedQueueContents drain(Collection<QueueModel> queues) {
         BrokerSession client = reader();
         BrokerCounters before = counters();
+        long backlog = new EngineInspector(engine).queues().stream().mapToLong(Queue::deadLetterBacklog).sum();
         DrainedQueueContents contents = takeAll(client, queues);
-        long there = before.readyMessages() + before.parkedMessages() + before.delayedMessages();
+        long there = before.readyMessages() + before.parkedMessages() + before.delayedMessages() + backlog;
         InvariantViolationError.unless(contents.size() <= there,
                 "queues held %d messages, but the broker has counted %d",
                 contents.size(), there);

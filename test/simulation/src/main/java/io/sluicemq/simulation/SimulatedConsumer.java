@@ -99,6 +99,9 @@ final class SimulatedConsumer implements ConsumerTarget {
                     copy, before,
                     this);
         }
+        if (!delivery.settled() && peer.simulation.limits.isOn()) {
+            delivery.releaseMessage();
+        }
         if (consumer != null) {
             if (peer.random.nextInt(3) > 0) {
                 consumer.written(delivery.windowBytes());
@@ -116,6 +119,10 @@ final class SimulatedConsumer implements ConsumerTarget {
                 peer.unacked.add(new SimulatedClient.UnackedDelivery(delivery, copy, this));
             }
         }
+    }
+
+    long unwrittenBytes() {
+        return unwritten;
     }
 
     void write() {

@@ -421,6 +421,10 @@ final class Simulation {
                 "%d publishes are blocked, but clients expect %d",
                 checker.parkedByClients(), parked);
         checker.checkAgainstModel();
+        if (limits.isOn()) {
+            checker.checkMemory(plan, peers.stream().flatMap(peer -> peer.receivers.stream())
+                    .mapToLong(SimulatedConsumer::unwrittenBytes).sum());
+        }
         BrokerCounters counters = broker.counters();
         long held = peers.stream().mapToLong(SimulatedClient::unackedCount).sum();
         InvariantViolationError.unless(counters.unsettledMessages() == held,

@@ -17,6 +17,8 @@ final class SimulationStatistics {
     private long creditHeld;
     private long disconnects;
     private long heldFor;
+    private long pagedUnacked;
+    private long deadLetterBacklogs;
 
     void limitsChanged(long times) {
         limitChanges += times;
@@ -71,6 +73,19 @@ final class SimulationStatistics {
         heldFor++;
     }
 
+    void pagedOut(boolean unacked, boolean deadLetters) {
+        pagedUnacked += unacked ? 1 : 0;
+        deadLetterBacklogs += deadLetters ? 1 : 0;
+    }
+
+    long pagedUnackedSamples() {
+        return pagedUnacked;
+    }
+
+    long deadLetterBacklogSamples() {
+        return deadLetterBacklogs;
+    }
+
     void ran() {
         runs++;
     }
@@ -83,6 +98,8 @@ final class SimulationStatistics {
         refused += other.refused;
         disconnects += other.disconnects;
         heldFor += other.heldFor;
+        pagedUnacked += other.pagedUnacked;
+        deadLetterBacklogs += other.deadLetterBacklogs;
         dropped += other.dropped;
         vanished += other.vanished;
         deadLetterCount += other.deadLetterCount;

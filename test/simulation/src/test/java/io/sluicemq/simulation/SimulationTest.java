@@ -3,6 +3,9 @@ package io.sluicemq.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
+import java.util.SplittableRandom;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -51,6 +54,18 @@ class SimulationTest {
         for (long seed = first; seed < first + 25; seed++) {
             run(seed, seed % 2 == 0, seed % 3 == 0, true);
         }
+    }
+
+    /** Uses the seeds whose profiles have the least memory and the largest messages. */
+    @Test
+    void shouldPageOutUnacknowledgedMessagesAndDeadLetters() {
+        SimulationStatistics statistics = new SimulationStatistics();
+        LongStream.iterate(4001, seed -> seed + 1).filter(seed -> {
+            SimulationProfile profile = SimulationProfile.of(new SplittableRandom(seed));
+            return profile.memoryBytes() == 64 << 10 && profile.maxBodyBytes() == 3000;
+        }).limit(40).forEach(seed -> statistics.add(run(seed, true, seed % 3 == 0, seed % 2 == 0)));
+        assertThat(statistics.pagedUnackedSamples()).isGreaterThan(100);
+        assertThat(statistics.deadLetterBacklogSamples()).isPositive();
     }
 
     /**

@@ -544,6 +544,24 @@ class ChannelConsumeHandlerTest {
         peer.expectNothing();
     }
 
+    @Test
+    void shouldRequeueFromTheFirstPagedOutMessageOnRecover() {
+        StubBrokerSession.FakeConsumer consumer = consume("c");
+        RecordingDelivery first = consumer.deliver("1");
+        RecordingDelivery second = consumer.deliver("2");
+        RecordingDelivery third = consumer.deliver("3");
+        peer.frames();
+        assertThat(second.released).isTrue();
+        second.pagedOut = true;
+
+        peer.send(RawFrames.recover(1, false));
+
+        peer.expect(1, MethodId.BASIC_RECOVER_OK);
+        assertThat(peer.delivery(1)).isEqualTo("c:4:1");
+        assertThat(first.released).isTrue();
+        assertThat(broker.settled).containsExactly(second, third).allMatch(each -> each.outcome == Outcome.REQUEUED);
+    }
+
     // ---- get
 
     @Test

@@ -14,6 +14,8 @@ final class RecordingDelivery implements Delivery {
     boolean redelivered;
     int deliveryCount;
     boolean counted;
+    boolean released;
+    boolean pagedOut;
     long remaining;
     Outcome outcome;
 
@@ -25,7 +27,21 @@ final class RecordingDelivery implements Delivery {
 
     @Override
     public Message message() {
+        if (released && outcome == null) {
+            throw new IllegalStateException("the message was released");
+        }
         return message;
+    }
+
+    @Override
+    public void releaseMessage() {
+        released = true;
+    }
+
+    @Override
+    public boolean reacquireMessage() {
+        released &= pagedOut;
+        return !released;
     }
 
     @Override

@@ -42,9 +42,9 @@ class LimitsTest {
             publishing.addBlockedListener(blocked::complete, () -> unblocked.complete(null));
             Channel channel = publishing.createChannel();
             ConfirmRecorder confirms = ConfirmRecorder.on(channel);
-            // Unacknowledged messages cannot be paged out.
+            // The transient messages of a queue with a no-local consumer cannot be paged out.
             Channel holding = lab.connect().createChannel();
-            holding.basicConsume(queue, false, (tag, delivery) -> {}, tag -> {});
+            holding.basicConsume(queue, false, "", true, false, null, (tag, delivery) -> {}, tag -> {});
             for (int i = 0; i < 40; i++) {
                 channel.basicPublish("", queue, null, new byte[100_000]);
             }

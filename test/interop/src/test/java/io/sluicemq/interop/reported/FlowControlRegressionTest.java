@@ -285,9 +285,12 @@ class FlowControlRegressionTest {
             });
             BlockingQueue<String> notifications = new LinkedBlockingQueue<>();
             connection.addBlockedListener(notifications::add, () -> notifications.add("unblocked"));
-            // Unacknowledged messages cannot be paged out.
+            // The transient messages of a queue with a no-local consumer cannot be paged out.
             Channel consuming = lab.channel();
-            DeliveryRecorder taken = memory ? InteropFixture.consume(consuming, "full", false) : null;
+            DeliveryRecorder taken = new DeliveryRecorder(consuming);
+            if (memory) {
+                consuming.basicConsume("full", false, "", true, false, null, taken);
+            }
             BackgroundPublisher sender = BackgroundPublisher.start(connection.createChannel(), "full", Mode.CONFIRMED,
                     MessageProperties.MINIMAL_BASIC, messages, 4_096);
             String reason = notifications.poll(10, TimeUnit.SECONDS);
