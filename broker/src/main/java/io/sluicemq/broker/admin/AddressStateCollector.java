@@ -262,10 +262,10 @@ public final class AddressStateCollector {
         return BatchedLoopQuery.query(host.home().loop, () -> {
             List<SharedAccountSample> others = new ArrayList<>();
             long now = host.home().loop.nanoTime();
-            for (CapacityAccount account : host.exchangeAccounts().values()) {
+            for (CapacityAccount account : host.multicastAccounts()) {
                 if (filter.test(account)) {
                     others.add(new SharedAccountSample(account, account.gate().tickets(), now,
-                            host.boundQueues(account.name())));
+                            host.boundQueues(account)));
                 }
             }
             CapacityAccount own = host.account();

@@ -166,7 +166,7 @@ final class MetricsCollector {
 
     /** The exchange and virtual host accounts. */
     private CompletableFuture<List<AccountSample>> sharedAccounts(VirtualHost host) {
-        List<CapacityAccount> accounts = new ArrayList<>(host.exchangeAccounts().values());
+        List<CapacityAccount> accounts = new ArrayList<>(host.multicastAccounts());
         if (host.account() != null) {
             accounts.add(host.account());
         }

@@ -124,7 +124,7 @@ public abstract class AdmissionRequest {
     }
 
     final long bytesIn(CapacityAccount account) {
-        if (account.kind() == CapacityAccount.Kind.EXCHANGE) {
+        if (account.kind().isMulticast()) {
             return exchangeBytes(account);
         }
         long bytes = 0;
@@ -137,7 +137,7 @@ public abstract class AdmissionRequest {
     }
 
     final long messagesIn(CapacityAccount account) {
-        if (account.kind() == CapacityAccount.Kind.EXCHANGE) {
+        if (account.kind().isMulticast()) {
             return exchangeMessages(account);
         }
         long messages = 0;
@@ -216,7 +216,7 @@ public abstract class AdmissionRequest {
 
     /** Applies the drop policy: removes the targets charged to {@code full}. */
     final void dropFor(CapacityAccount full) {
-        if (full.kind() == CapacityAccount.Kind.EXCHANGE) {
+        if (full.kind().isMulticast()) {
             targets = onDropped(full);
             return;
         }

@@ -11,6 +11,6 @@ public interface RoutingView {
 
     RoutingTable<QueueProxy> table();
 
-    /** Returns the exchange's account, or null if it is unlimited. */
-    CapacityAccount exchangeAccount(String exchange);
+    /** Returns the account of the topic or exchange that a message is sent to, or null if it is unlimited. */
+    CapacityAccount multicastAccount(String exchange, String routingKey);
 }

@@ -30,6 +30,11 @@ public record AddressLimits(
         };
     }
 
+    /** Whether a matching topic needs an account. Its subscriptions enforce the ring and the memory limit. */
+    boolean limitsTopics() {
+        return limitsExchanges() || policy == AddressFullPolicy.PAGE && pageLimitBytes != NONE;
+    }
+
     public static final int DEFAULT_RESUME_THRESHOLD_PERCENT = 80;
 
     /** The default for addresses without settings. */

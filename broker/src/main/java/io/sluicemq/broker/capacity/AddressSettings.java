@@ -1,11 +1,13 @@
 package io.sluicemq.broker.capacity;
 
 import io.sluicemq.api.DeadLetterSettings;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -14,6 +16,9 @@ import java.util.Set;
 /**
  * Limits, dead-letter and slow-consumer settings by address pattern. For each setting, the most specific matching
  * {@link AddressPattern} that defines it wins; ties go to the earlier rule. Patterns are stored in a trie. Immutable.
+ *
+ * <p>A pattern {@code jms.queue.X} or {@code jms.topic.X} also acts as the pattern {@code X}, for queues only or for
+ * topics and exchanges only. It wins a tie with a pattern that has no prefix.
  */
 public final class AddressSettings {
 
@@ -99,12 +104,40 @@ public final class AddressSettings {
     /** Clears an inherited dead-letter or expiry address. */
     public static final String NO_ADDRESS = "";
 
-    private static final int NO_RULE = -1;
+    /** The exchange whose routing keys are the topics. */
+    public static final String TOPIC_EXCHANGE = "amq.topic";
+
+    /** Queues are anycast addresses; topics and exchanges are multicast addresses. */
+    private enum RoutingType {
+        ANYCAST("jms.queue."),
+        MULTICAST("jms.topic.");
+
+        private final String prefix;
+
+        RoutingType(String prefix) {
+            this.prefix = prefix;
+        }
+    }
+
+    /** @param type the only routing type that the pattern matches, or null for both */
+    private record Entry(AddressPattern pattern, RoutingType type, Rule rule) {
+
+        boolean setsSize() {
+            return rule.maxBytes() != null || rule.maxMessages() != null || rule.pageLimitBytes() != null;
+        }
+
+        boolean startsWithWildcard() {
+            String word = pattern.words()[0];
+            return word.equals(AddressPattern.ANY_WORD) || word.equals(AddressPattern.ANY_WORDS);
+        }
+    }
 
     private final List<Rule> rules;
     private final SlowConsumerTopicRules topics;
     /** Most specific first. */
-    private final Rule[] bySpecificity;
+    private final List<Entry> bySpecificity = new ArrayList<>();
+
+    private final boolean limitsTopicExchange;
     private final Node root = new Node(false);
 
     /** A trie node; read-only after construction. */
@@ -115,8 +148,8 @@ public final class AddressSettings {
         private Node anyWords;
         /** Whether this is a {@code #} node, which can consume further words. */
         private final boolean repeats;
-        /** Index into {@code bySpecificity} of the rule that ends here. */
-        private int rule = NO_RULE;
+        /** Indexes into {@code bySpecificity} of the patterns that end here. */
+        private final BitSet entries = new BitSet();
 
         Node(boolean repeats) {
             this.repeats = repeats;
@@ -142,44 +175,88 @@ public final class AddressSettings {
     public AddressSettings(List<Rule> rules, SlowConsumerTopicRules topics) {
         this.rules = List.copyOf(rules);
         this.topics = topics;
-        record Entry(AddressPattern pattern, Rule rule) {}
-        List<Entry> sorted = new ArrayList<>();
+        Set<String> seen = new HashSet<>();
         for (Rule rule : this.rules) {
-            sorted.add(new Entry(AddressPattern.of(rule.match()), rule));
+            bySpecificity.add(new Entry(AddressPattern.of(rule.match()), null, rule));
+            if (!seen.add(rule.match())) {
+                throw new IllegalArgumentException("duplicate address settings for '" + rule.match() + "'");
+            }
+            for (RoutingType type : RoutingType.values()) {
+                if (rule.match().startsWith(type.prefix)) {
+                    bySpecificity.add(new Entry(AddressPattern.of(rule.match().substring(type.prefix.length())), type, rule));
+                }
+            }
         }
-        sorted.sort(Comparator.comparing(Entry::pattern)); // stable: ties keep their configured order
-        bySpecificity = sorted.stream().map(Entry::rule).toArray(Rule[]::new);
-        for (int i = 0; i < bySpecificity.length; i++) {
+        // The sort is stable: ties keep their configured order.
+        bySpecificity.sort(Comparator.comparing(Entry::pattern).thenComparing(entry -> entry.type() == null));
+        for (int i = 0; i < bySpecificity.size(); i++) {
             Node node = root;
-            for (String word : sorted.get(i).pattern().words()) {
+            for (String word : bySpecificity.get(i).pattern().words()) {
                 node = node.next(word);
             }
-            if (node.rule != NO_RULE) {
-                throw new IllegalArgumentException("duplicate address settings for '" + bySpecificity[i].match() + "'");
-            }
-            node.rule = i;
+            node.entries.set(i);
         }
+        Entry exchange = sizeEntry(matching(TOPIC_EXCHANGE, RoutingType.MULTICAST));
+        limitsTopicExchange = exchange != null && !exchange.startsWithWildcard()
+                && merge(matching(TOPIC_EXCHANGE, RoutingType.MULTICAST)).limitsExchanges();
     }
 
     public List<Rule> rules() {
         return rules;
     }
 
-    /** Returns the merged limits. The address may contain empty words. */
-    public AddressLimits limitsOf(String address) {
-        return bySpecificity.length == 0 ? AddressLimits.UNLIMITED : merge(matching(address));
+    /** Returns the merged limits of a queue that is not a subscription. Names may contain empty words. */
+    public AddressLimits limitsOf(String queue) {
+        return merge(matching(queue, RoutingType.ANYCAST));
     }
 
-    public DeadLetterSettings deadLetterSettingsOf(String address) {
-        if (bySpecificity.length == 0) {
-            return DeadLetterSettings.NONE;
-        }
+    /** Returns the merged limits of a queue; a subscription inherits those of its topic. */
+    public AddressLimits limitsOf(QueueSpec queue) {
+        return merge(matching(queue));
+    }
+
+    /** Returns the limits of an exchange's account. A wildcard does not make all topics share one limit. */
+    public AddressLimits exchangeLimitsOf(String exchange) {
+        AddressLimits limits = merge(matching(exchange, RoutingType.MULTICAST));
+        boolean limited = exchange.equals(TOPIC_EXCHANGE) ? limitsTopicExchange : limits.limitsExchanges();
+        return limited ? limits : AddressLimits.UNLIMITED;
+    }
+
+    /** Returns the limits of a topic's account. A limit on {@link #TOPIC_EXCHANGE} overrides a leading wildcard. */
+    AddressLimits topicLimitsOf(String topic) {
+        List<Entry> matching = matching(topic, RoutingType.MULTICAST);
+        AddressLimits limits = merge(matching);
+        return !limits.limitsTopics() || limitsTopicExchange && sizeEntry(matching).startsWithWildcard()
+                ? AddressLimits.UNLIMITED
+                : limits;
+    }
+
+    /** Returns the most specific pattern that sets a size for the topic, which must be limited. */
+    String limitingPatternOf(String topic) {
+        return sizeEntry(matching(topic, RoutingType.MULTICAST)).pattern().toString();
+    }
+
+    /** Returns false if no topic or exchange can need an account. */
+    public boolean mayLimitMulticastAddresses() {
+        return rules.stream().anyMatch(rule -> rule.pageLimitBytes() != null
+                || rule.policy() != null && rule.policy() != AddressFullPolicy.PAGE
+                        && rule.policy() != AddressFullPolicy.RING);
+    }
+
+    private static Entry sizeEntry(List<Entry> matching) {
+        return matching.stream().filter(Entry::setsSize).findFirst().orElse(null);
+    }
+
+    public DeadLetterSettings deadLetterSettingsOf(String queue) {
+        return mergeDeadLetterSettings(matching(queue, RoutingType.ANYCAST));
+    }
+
+    private static DeadLetterSettings mergeDeadLetterSettings(List<Entry> matching) {
         Integer maxDeliveryAttempts = null;
         String deadLetterAddress = null;
         String expiryAddress = null;
-        BitSet matching = matching(address);
-        for (int i = matching.nextSetBit(0); i >= 0; i = matching.nextSetBit(i + 1)) {
-            Rule rule = bySpecificity[i];
+        for (Entry entry : matching) {
+            Rule rule = entry.rule();
             maxDeliveryAttempts = first(maxDeliveryAttempts, rule.maxDeliveryAttempts());
             deadLetterAddress = first(deadLetterAddress, rule.deadLetterAddress());
             expiryAddress = first(expiryAddress, rule.expiryAddress());
@@ -207,10 +284,9 @@ public final class AddressSettings {
 
     /** Returns the most specific slow-consumer settings matching the queue's name, or null. */
     public SlowConsumerSettings slowConsumerSettingsByName(String queue) {
-        BitSet matching = matching(queue);
-        for (int i = matching.nextSetBit(0); i >= 0; i = matching.nextSetBit(i + 1)) {
-            if (bySpecificity[i].consumer() != null) {
-                return bySpecificity[i].consumer();
+        for (Entry entry : matching(queue, RoutingType.ANYCAST)) {
+            if (entry.rule().consumer() != null) {
+                return entry.rule().consumer();
             }
         }
         return null;
@@ -220,8 +296,24 @@ public final class AddressSettings {
         return topics;
     }
 
-    /** Returns the indexes into {@code bySpecificity} of the matching rules. */
-    private BitSet matching(String address) {
+    /** A subscription's topic ranks after the patterns that name the queue, and before leading wildcards. */
+    private List<Entry> matching(QueueSpec queue) {
+        List<Entry> own = matching(queue.name(), RoutingType.ANYCAST);
+        if (!(queue.arguments().get(QueueSpec.SUBSCRIPTION_TOPIC) instanceof CharSequence topic)) {
+            return own;
+        }
+        List<Entry> all = new ArrayList<>();
+        own.stream().filter(entry -> !entry.startsWithWildcard()).forEach(all::add);
+        all.addAll(matching(topic.toString(), RoutingType.MULTICAST));
+        own.stream().filter(entry -> entry.startsWithWildcard() && entry.type() == null).forEach(all::add);
+        return all;
+    }
+
+    /** Returns the matching entries, most specific first. */
+    private List<Entry> matching(String address, RoutingType type) {
+        if (bySpecificity.isEmpty()) {
+            return List.of();
+        }
         Set<Node> reached = new LinkedHashSet<>();
         reach(root, reached);
         for (String word : AddressPattern.wordsOf(address)) {
@@ -235,10 +327,15 @@ public final class AddressSettings {
             }
             reached = next;
         }
-        BitSet matching = new BitSet(bySpecificity.length);
+        BitSet indexes = new BitSet();
         for (Node node : reached) {
-            if (node.rule != NO_RULE) {
-                matching.set(node.rule);
+            indexes.or(node.entries);
+        }
+        List<Entry> matching = new ArrayList<>();
+        for (int i = indexes.nextSetBit(0); i >= 0; i = indexes.nextSetBit(i + 1)) {
+            Entry entry = bySpecificity.get(i);
+            if (entry.type() == null || entry.type() == type) {
+                matching.add(entry);
             }
         }
         return matching;
@@ -251,7 +348,10 @@ public final class AddressSettings {
         }
     }
 
-    private AddressLimits merge(BitSet matching) {
+    private static AddressLimits merge(List<Entry> matching) {
+        if (matching.isEmpty()) {
+            return AddressLimits.UNLIMITED;
+        }
         Long maxBytes = null;
         Long maxMessages = null;
         AddressFullPolicy policy = null;
@@ -259,8 +359,8 @@ public final class AddressSettings {
         Long pageLimitBytes = null;
         Long blockTimeoutNanos = null;
         Boolean closesChannel = null;
-        for (int i = matching.nextSetBit(0); i >= 0; i = matching.nextSetBit(i + 1)) {
-            Rule rule = bySpecificity[i];
+        for (Entry entry : matching) {
+            Rule rule = entry.rule();
             maxBytes = first(maxBytes, rule.maxBytes());
             maxMessages = first(maxMessages, rule.maxMessages());
             policy = first(policy, rule.policy());

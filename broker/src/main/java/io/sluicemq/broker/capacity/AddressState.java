@@ -5,7 +5,7 @@ import java.util.List;
 /**
  * A snapshot of an address: its usage, blocked producers and consumers.
  *
- * @param kind {@code queue}, {@code exchange} or {@code virtual host}
+ * @param kind {@code queue}, {@code exchange}, {@code topic} or {@code virtual host}
  * @param limits the limits without temporary slow-consumer overrides
  * @param usedBytes stored plus reserved, like {@code usedMessages}
  * @param highestBytes peak usage since the address first had a limit

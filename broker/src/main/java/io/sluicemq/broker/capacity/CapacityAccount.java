@@ -12,8 +12,8 @@ import java.util.Locale;
 import java.util.Set;
 
 /**
- * Tracks the bytes and messages held by a queue, exchange or virtual host against its limits. Capacity is reserved
- * before a message is admitted; releasing it wakes the producers blocked at the {@link BlockedProducerGate}.
+ * Tracks the bytes and messages held by a queue, exchange, topic or virtual host against its limits. Capacity is
+ * reserved before a message is admitted; releasing it wakes the producers blocked at the {@link BlockedProducerGate}.
  *
  * <p>Any event loop may reserve, release and read. Only the home loop changes limits and uses the gate. Invariant:
  * stored plus reserved usage never exceeds a limit, unless the limit was lowered.
@@ -24,6 +24,7 @@ public final class CapacityAccount {
     public enum Kind {
         QUEUE("queue"),
         EXCHANGE("exchange"),
+        TOPIC("topic"),
         VIRTUAL_HOST("virtual host");
 
         private final String label;
@@ -34,6 +35,11 @@ public final class CapacityAccount {
 
         public String label() {
             return label;
+        }
+
+        /** Whether a message counts once, however many queues hold it. */
+        public boolean isMulticast() {
+            return this == EXCHANGE || this == TOPIC;
         }
     }
 

@@ -196,7 +196,7 @@ public final class DeadLetterPublisher {
             removeSource(source, true);
             return;
         }
-        CapacityAccount exchangeAccount = exchange == null ? null : host.exchangeAccount(exchange.name());
+        CapacityAccount exchangeAccount = host.multicastAccount(deadLetter.exchange(), deadLetter.routingKey());
         admission.submit(new DeadLetterRequest(source, deadLetter, targets.toArray(QueueProxy[]::new), exchangeAccount),
                 queue);
     }

@@ -470,7 +470,7 @@ public final class ServerSession
         if (producer != null) {
             producer.onRouted(reached);
         }
-        publisher.publish(message, route, host.exchangeAccount(message.exchange()), completion, producer);
+        publisher.publish(message, route, host.multicastAccount(message.exchange(), message.routingKey()), completion, producer);
         return reached;
     }
 

@@ -114,7 +114,7 @@ public final class LocalTransaction implements Transaction {
             bufferedLargeBytes += MemoryBudget.largePart(message.sizeBytes());
             here.memory.charge(message.sizeBytes());
             publishes.add(new PendingPublish(
-                    message, session.lastRoute(), session.host().exchangeAccount(message.exchange())));
+                    message, session.lastRoute(), session.host().multicastAccount(message.exchange(), message.routingKey())));
         }
         return found;
     }

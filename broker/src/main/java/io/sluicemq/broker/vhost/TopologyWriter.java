@@ -397,7 +397,7 @@ public final class TopologyWriter {
         }
         Queue queue = new Queue(
                 spec, options, host.name(), owned ? session : null, context.loop, host.effects(context.loop.index()),
-                host.newAccount(spec.name(), context.loop));
+                host.newAccount(spec, context.loop));
         TopologyRecord record = null;
         if (home.journal() != null && options.durable() && !owned) {
             queue.enableJournaling(host.newQueueId());
@@ -515,7 +515,7 @@ public final class TopologyWriter {
             Queue queue = new Queue(
                     each.spec(), each.optionsWith(host.filters()), host.name(), null, context.loop,
                     host.effects(context.loop.index()),
-                    host.newAccount(each.spec().name(), context.loop));
+                    host.newAccount(each.spec(), context.loop));
             queue.enableJournaling(each.id());
             QueueProxy proxy = new QueueProxy(queue, context, each.declaredBy());
             if (table.addQueue(queue.name(), proxy) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {

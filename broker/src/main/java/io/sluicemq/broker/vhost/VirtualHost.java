@@ -5,6 +5,7 @@ import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.MessageFormat;
 import io.sluicemq.api.ResourceQuotas;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
@@ -15,6 +16,7 @@ import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.TopicAccountRegistry;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -23,7 +25,9 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.routing.TargetQueueSet;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -62,6 +66,7 @@ public final class VirtualHost implements RoutingView {
     private final SnapshotRef<AddressSettings> settings;
     private final SlowConsumerSettingsUpdater slowConsumerSettings;
     private final SnapshotRef<Map<String, CapacityAccount>> exchangeAccounts = new SnapshotRef<>(Map.of());
+    private final TopicAccountRegistry topicAccounts;
 
     /**
      * @param queueIdStep the distance between this host's queue ids, which keeps them unique across hosts
@@ -87,6 +92,8 @@ public final class VirtualHost implements RoutingView {
                 ? null
                 : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, name, null, home.loop, ownLimits);
         this.settings = new SnapshotRef<>(config.addressSettings());
+        this.topicAccounts = new TopicAccountRegistry(config.addressSettings(),
+                (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, topic, null, home.loop, limits));
         this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop, config.addressSettings(), table.get());
         home.journalBackpressure.addCapacityListener(this::onJournalCapacity);
         this.topology = new TopologyWriter(this, home, contexts, table, config.names());
@@ -134,8 +141,8 @@ public final class VirtualHost implements RoutingView {
         return account;
     }
 
-    CapacityAccount newAccount(String queue, Loop loop) {
-        return newAccount(CapacityAccount.Kind.QUEUE, queue, account, loop, settings.get().limitsOf(queue));
+    CapacityAccount newAccount(QueueSpec queue, Loop loop) {
+        return newAccount(CapacityAccount.Kind.QUEUE, queue.name(), account, loop, settings.get().limitsOf(queue));
     }
 
     private CapacityAccount newAccount(CapacityAccount.Kind kind, String address, CapacityAccount parent, Loop loop,
@@ -178,6 +185,20 @@ public final class VirtualHost implements RoutingView {
     }
 
     @Override
+    public CapacityAccount multicastAccount(String exchange, String routingKey) {
+        CapacityAccount topic =
+                exchange.equals(AddressSettings.TOPIC_EXCHANGE) ? topicAccounts.accountOf(routingKey) : null;
+        return topic != null ? topic : exchangeAccount(exchange);
+    }
+
+    /** The accounts of exchanges and topics. */
+    public List<CapacityAccount> multicastAccounts() {
+        List<CapacityAccount> all = new ArrayList<>(exchangeAccounts().values());
+        all.addAll(topicAccounts.accounts());
+        return all;
+    }
+
+    /** Returns the exchange's account, or null if it is unlimited. */
     public CapacityAccount exchangeAccount(String exchange) {
         Map<String, CapacityAccount> accounts = exchangeAccounts.get();
         CapacityAccount found = accounts.isEmpty() ? null : accounts.get(exchange);
@@ -188,10 +209,19 @@ public final class VirtualHost implements RoutingView {
         return exchangeAccounts.get();
     }
 
-    /** The names of the queues bound directly to the exchange. */
-    public Set<String> boundQueues(String exchange) {
-        Exchange<QueueProxy> found = table.get().exchange(exchange);
+    /** The names of the queues that subscribe to the topic or are bound directly to the exchange. */
+    public Set<String> boundQueues(CapacityAccount address) {
+        RoutingTable<QueueProxy> routes = table.get();
         Set<String> names = new HashSet<>();
+        if (address.kind() == CapacityAccount.Kind.TOPIC) {
+            TargetQueueSet<QueueProxy> targets = new TargetQueueSet<>();
+            routes.route(routes.exchange(AddressSettings.TOPIC_EXCHANGE), address.name(), Map::of, targets);
+            for (int i = 0; i < targets.size(); i++) {
+                names.add(targets.get(i).queue().name());
+            }
+            return names;
+        }
+        Exchange<QueueProxy> found = routes.exchange(address.name());
         if (found != null) {
             for (Binding binding : found.bindings()) {
                 if (binding.kind() == Binding.Kind.QUEUE) {
@@ -207,10 +237,10 @@ public final class VirtualHost implements RoutingView {
         if (exchange.isEmpty()) {
             return; // the default exchange's addresses are the queues
         }
-        AddressLimits limits = settings.get().limitsOf(exchange);
+        AddressLimits limits = settings.get().exchangeLimitsOf(exchange);
         CapacityAccount existing = exchangeAccounts.get().get(exchange);
         if (existing != null) {
-            existing.limits(limits.limitsExchanges() ? limits : AddressLimits.UNLIMITED);
+            existing.limits(limits);
         } else if (limits.limitsExchanges()) {
             Map<String, CapacityAccount> more = new HashMap<>(exchangeAccounts.get());
             more.put(exchange, newAccount(CapacityAccount.Kind.EXCHANGE, exchange, null, home.loop, limits));
@@ -245,6 +275,7 @@ public final class VirtualHost implements RoutingView {
      */
     public void addressSettings(AddressSettings next, List<CompletableFuture<Void>> applied) {
         settings.publish(next);
+        topicAccounts.settings(next);
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
         exchangeAccounts.get().keySet().forEach(this::updateExchangeAccount); // includes deleted exchanges
         slowConsumerSettings.settings(next, table.get());
@@ -254,7 +285,7 @@ public final class VirtualHost implements RoutingView {
             home.loop.send(context.loop, () -> {
                 for (Queue queue : context.queues.toArray(Queue[]::new)) {
                     if (queue.account().virtualHost().equals(name)) {
-                        queue.limits(next.limitsOf(queue.name()));
+                        queue.limits(next.limitsOf(queue.spec()));
                     }
                 }
                 done.complete(null);

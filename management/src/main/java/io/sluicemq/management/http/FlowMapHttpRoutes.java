@@ -283,6 +283,7 @@ final class FlowMapHttpRoutes {
         return switch (address.kind()) {
             case "queue" -> queues.contains(node);
             case "exchange" -> exchanges.contains(node);
+            case "topic" -> exchanges.contains(new NodeId(address.virtualHost(), "amq.topic"));
             default -> true; // a virtual host limit affects every node
         };
     }

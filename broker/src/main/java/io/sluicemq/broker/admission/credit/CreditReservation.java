@@ -349,7 +349,7 @@ public final class CreditReservation implements ProducerCredits {
         RoutingTable<QueueProxy> now = host().table();
         RoutingResult route = session.routeFor(probe);
         table = now;
-        CapacityAccount exchange = host().exchangeAccount(probe.exchange());
+        CapacityAccount exchange = host().multicastAccount(probe.exchange(), probe.routingKey());
         if (plan.isValidFor(route, exchange)) {
             return;
         }

@@ -8,6 +8,7 @@ const MAX_ITEMS = 5;
 
 export const flowLink = each => each.kind === 'virtual host'
     ? link('flow', 'vhost', each.vhost, '-')
+    : each.kind === 'topic' ? link('flow', 'exchange', each.vhost, 'amq.topic')
     : link('flow', each.kind, each.vhost, each.address === '' ? 'amq.default' : each.address);
 
 /** Returns one list item of advice for each queue that holds the address's messages. */

@@ -1,0 +1,78 @@
+package io.sluicemq.broker.capacity;
+
+import io.sluicemq.base.BoundedRegistry;
+import io.sluicemq.base.SnapshotRef;
+import java.util.List;
+import java.util.function.BiFunction;
+
+/**
+ * The accounts of one virtual host's limited topics. Topics are not declared, so the first publish creates the account,
+ * on any loop. Beyond {@link #MAX_ACCOUNTS} topics in use, further topics share one account per address pattern.
+ */
+public final class TopicAccountRegistry {
+
+    public static final int MAX_ACCOUNTS = 4096;
+
+    private static final int CACHE_SLOTS = 1024;
+
+    /**
+     * @param unlimited a direct-mapped cache of topics without a limit, or null if no topic has one. Loops share it
+     *     without synchronization: strings are immutable, and a lost update only repeats the pattern match.
+     */
+    private record CachedSettings(AddressSettings settings, String[] unlimited) {
+
+        CachedSettings(AddressSettings settings) {
+            this(settings, settings.mayLimitMulticastAddresses() ? new String[CACHE_SLOTS] : null);
+        }
+    }
+
+    private final SnapshotRef<CachedSettings> current;
+    private final BoundedRegistry<CapacityAccount> accounts;
+
+    public TopicAccountRegistry(AddressSettings settings, BiFunction<String, AddressLimits, CapacityAccount> factory) {
+        this.current = new SnapshotRef<>(new CachedSettings(settings));
+        // The factory reads the settings under the registry's lock, so a concurrent reload cannot miss the account.
+        this.accounts = new BoundedRegistry<>(
+                MAX_ACCOUNTS, topic -> factory.apply(topic, current.get().settings.topicLimitsOf(topic)),
+                TopicAccountRegistry::isIdle);
+    }
+
+    private static boolean isIdle(CapacityAccount account) {
+        return account.usedMessages() == 0 && !account.hasWaiters();
+    }
+
+    /** Returns the topic's account, or null if it is unlimited. */
+    public CapacityAccount accountOf(String topic) {
+        CachedSettings now = current.get();
+        if (now.unlimited == null) {
+            return null;
+        }
+        CapacityAccount account = accounts.get(topic);
+        if (account == null) {
+            int slot = topic.hashCode() & (CACHE_SLOTS - 1);
+            if (topic.equals(now.unlimited[slot])) {
+                return null;
+            }
+            if (!now.settings.topicLimitsOf(topic).limitsTopics()) {
+                now.unlimited[slot] = topic;
+                return null;
+            }
+            account = accounts.tryRegister(topic);
+            if (account == null) {
+                account = accounts.registerPermanently(now.settings.limitingPatternOf(topic));
+            }
+        }
+        return account.isLimited() ? account : null;
+    }
+
+    /** Returns the accounts that are in use or were used recently. */
+    public List<CapacityAccount> accounts() {
+        return accounts.values().stream().filter(each -> !isIdle(each) || accounts.get(each.name()) != null).toList();
+    }
+
+    /** Applies new settings to existing and future accounts. Call on the accounts' home loop. */
+    public void settings(AddressSettings next) {
+        current.publish(new CachedSettings(next));
+        accounts.values().forEach(account -> account.limits(next.topicLimitsOf(account.name())));
+    }
+}
