@@ -195,8 +195,8 @@ address-settings:
     # becomes available. `close-channel`: close its channel. Defaults to `pause` if no matching entry sets it.
     #uncooperative-producers: pause
     # Maximum deliveries of a message before it is dead-lettered. Like `dead-letter-address` and
-    # `expiry-address`, it applies to queues auto-created by AMQP 1.0 clients and to subscriptions (matched by
-    # topic name). Changes affect only queues created afterwards.
+    # `expiry-address`, it applies to every queue; subscriptions are matched by topic name. Queue arguments
+    # take precedence.
     #max-delivery-attempts: 10
     # Queue for messages that are rejected or exceed their delivery attempts; created on demand. If unset,
     # these messages are discarded.

@@ -47,9 +47,6 @@ public interface TopologyOperations {
     /** Looks up a queue's declaration, even if the queue is locked; fails with {@link BrokerError.NotFound}. */
     void describeQueue(String name, Callback<QueueSpec> callback);
 
-    /** Returns the dead-letter settings currently configured for an address. */
-    DeadLetterSettings deadLetterSettings(String address);
-
     /** Deletes a queue; the result is the number of messages deleted with it. */
     void deleteQueue(String name, boolean ifUnused, boolean ifEmpty, Callback<Long> callback);
 

@@ -145,6 +145,9 @@ public enum LogEvent {
     MESSAGE_TOO_LARGE(4102, Level.INFO,
             "A message exceeds an AMQP 1.0 receiver's size limit and was left for other consumers.",
             "Raise the link's max-message-size if no other consumer accepts such messages."),
+    DEAD_LETTER_QUEUE_NOT_CREATED(4103, Level.WARN,
+            "A configured dead-letter or expiry queue could not be created. Messages for it are dropped.",
+            "Remove the cause, such as a queue quota, then declare the queue."),
 
     // ---- 5: store
 
@@ -159,6 +162,9 @@ public enum LogEvent {
             "Recovery treated messages as acknowledged because their segments were already deleted. Acknowledgement"
                     + " records can be lost in a failed sync, or a power failure with `storage.sync` `interval` or `os`.",
             "None."),
+    ADDRESS_USAGE_INCOMPLETE(5005, Level.WARN,
+            "Recovery counted some messages only against their queues, so a topic or exchange can exceed its limit.",
+            "Drain the queues. If the cause is a read error, check the disk."),
     JOURNAL_FULL(5101, Level.WARN,
             "Disk alarm: producers are blocked because the disk is full, free space is below"
                     + " `storage.disk-free-limit`, or the journal reached `storage.max-size`. At most one line per 10 s.",

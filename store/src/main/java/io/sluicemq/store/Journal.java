@@ -6,6 +6,7 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.store.disk.Disk;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -138,6 +139,19 @@ public final class Journal {
         JournalClient client = new JournalClient(this, loop, listener);
         clients.add(client);
         return client;
+    }
+
+    /**
+     * Reads a recovered record's payload on the calling thread, before {@link #start}. The buffer is valid until the
+     * next call. A record larger than the read-ahead size is truncated, and its checksum is not verified.
+     *
+     * @throws IOException if the record is unreadable or corrupt
+     */
+    public ByteBuffer peekRecovered(long position) throws IOException {
+        if (!readerWorkers.isEmpty()) {
+            throw new IllegalStateException("the journal is already started");
+        }
+        return readers.getFirst().peek(position);
     }
 
     /**

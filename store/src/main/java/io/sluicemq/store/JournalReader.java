@@ -111,6 +111,30 @@ final class JournalReader implements JournalWorkerScheduler.Step {
         }
     }
 
+    /** See {@link Journal#peekRecovered}. */
+    ByteBuffer peek(long position) throws IOException {
+        JournalSegment segment = segments.find(position);
+        if (segment == null) {
+            throw segmentDeleted(position);
+        }
+        readAheadBytes = MAX_GAP_BYTES;
+        int length = JournalRecordFormat.length(window, load(segment, position, JournalRecordFormat.HEADER_BYTES));
+        if (length < JournalRecordFormat.HEADER_BYTES || length > segment.end - position) {
+            throw corrupt(segment, position);
+        }
+        int prefix = Math.min(length, window.capacity());
+        int offset = load(segment, position, prefix);
+        if (prefix == length && !JournalRecordFormat.isValid(window, offset, length, position, journal.journalId(), crc)) {
+            throw corrupt(segment, position);
+        }
+        ByteBuffer payload =
+                window.slice(offset + JournalRecordFormat.HEADER_BYTES, prefix - JournalRecordFormat.HEADER_BYTES)
+                        .order(ByteOrder.LITTLE_ENDIAN);
+        return JournalRecordFormat.type(window, offset) == JournalRecordFormat.MOVED
+                ? RelocatedRecord.decode(payload).payload()
+                : payload;
+    }
+
     /** Returns the read size that covers this record and the nearby records requested after it. */
     private int readAhead(JournalReadRequest request, int index) {
         long start = request.positions[request.from + index];

@@ -12,6 +12,8 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Limits, dead-letter and slow-consumer settings by address pattern. For each setting, the most specific matching
@@ -138,6 +140,7 @@ public final class AddressSettings {
     private final List<Entry> bySpecificity = new ArrayList<>();
 
     private final boolean limitsTopicExchange;
+    private final Set<String> deadLetterQueues;
     private final Node root = new Node(false);
 
     /** A trie node; read-only after construction. */
@@ -175,6 +178,10 @@ public final class AddressSettings {
     public AddressSettings(List<Rule> rules, SlowConsumerTopicRules topics) {
         this.rules = List.copyOf(rules);
         this.topics = topics;
+        this.deadLetterQueues = rules.stream()
+                .flatMap(rule -> Stream.of(rule.deadLetterAddress(), rule.expiryAddress()))
+                .filter(name -> name != null && !name.equals(NO_ADDRESS))
+                .collect(Collectors.toUnmodifiableSet());
         Set<String> seen = new HashSet<>();
         for (Rule rule : this.rules) {
             bySpecificity.add(new Entry(AddressPattern.of(rule.match()), null, rule));
@@ -251,6 +258,13 @@ public final class AddressSettings {
         return mergeDeadLetterSettings(matching(queue, RoutingType.ANYCAST));
     }
 
+    /** Returns a queue's settings. To prevent cycles and loss, dead-letter and expiry queues have none. */
+    public DeadLetterSettings deadLetterSettingsOf(QueueSpec queue) {
+        return isDeadLetterOrExpiryAddress(queue.name())
+                ? DeadLetterSettings.NONE
+                : mergeDeadLetterSettings(matching(queue));
+    }
+
     private static DeadLetterSettings mergeDeadLetterSettings(List<Entry> matching) {
         Integer maxDeliveryAttempts = null;
         String deadLetterAddress = null;
@@ -268,8 +282,12 @@ public final class AddressSettings {
     }
 
     public boolean isDeadLetterOrExpiryAddress(String address) {
-        return rules.stream().anyMatch(
-                rule -> address.equals(rule.deadLetterAddress()) || address.equals(rule.expiryAddress()));
+        return deadLetterQueues.contains(address);
+    }
+
+    /** The names of all configured dead-letter and expiry queues. */
+    public Set<String> deadLetterQueues() {
+        return deadLetterQueues;
     }
 
     public boolean hasSlowConsumerSettings() {

@@ -291,7 +291,7 @@ public final class CapacityAccount {
         }
     }
 
-    /** Home loop only. */
+    /** For a queue's account, home loop only. */
     public void addUnreserved(long bytes, long messages) {
         usage.acquire(bytes, messages);
         if (parent != null) {

@@ -164,6 +164,12 @@ public final class DeadLetterPublisher {
         Message message = source.message();
         DeadLetterEvent.Reason reason = source.reason();
         QueueOptions options = queue.options();
+        if (!options.deadLetters(reason)) {
+            // A reload removed the address while the message was being read from the journal.
+            countDropped(reason);
+            removeSource(source, true);
+            return;
+        }
         RoutingTable<QueueProxy> table = host.table();
         Exchange<QueueProxy> exchange = table.exchange(options.deadLetterExchange(reason));
         List<DeadLetterEvent> deaths = history(queue.name(), message, reason);

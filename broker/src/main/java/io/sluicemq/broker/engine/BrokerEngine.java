@@ -27,6 +27,7 @@ import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.session.SessionRegistry;
+import io.sluicemq.broker.vhost.MulticastAccountRecovery;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.store.JournalState;
 import java.util.ArrayList;
@@ -83,11 +84,12 @@ public final class BrokerEngine implements Broker {
             home++;
         }
         if (store != null) {
-            recover(store, stateListener);
+            recover(store, new MulticastAccountRecovery(store.journal(), config), stateListener);
         }
     }
 
-    private void recover(RecoveredBrokerState store, Consumer<JournalState> stateListener) {
+    private void recover(
+            RecoveredBrokerState store, MulticastAccountRecovery accounts, Consumer<JournalState> stateListener) {
         for (String name : store.virtualHosts()) {
             if (!hosts.containsKey(name)) {
                 throw new IllegalArgumentException("journal contains unconfigured virtual host '" + name + "'");
@@ -115,15 +117,13 @@ public final class BrokerEngine implements Broker {
                 }
             }));
         }
-        List<QueueProxy> queues = new ArrayList<>();
-        hosts.forEach((name, host) -> queues.addAll(host.topology().restore(store.recovery().of(name))));
+        Map<VirtualHost, List<QueueProxy>> queues = new LinkedHashMap<>();
+        hosts.forEach((name, host) -> queues.put(host, host.topology().restore(store.recovery().of(name), accounts)));
         CompactionHandler compaction = new CompactionHandler(contexts);
         checkpoints = new CheckpointCoordinator(contexts, hosts.values(), store.journal(), compaction);
         store.journal().start(compaction);
         // Starting a queue dead-letters its expired messages, which needs a running journal and all other queues.
-        for (QueueProxy queue : queues) {
-            queue.home().loop.execute(queue::start);
-        }
+        queues.forEach(VirtualHost::start);
         contexts[0].loop.execute(checkpoints::start);
     }
 

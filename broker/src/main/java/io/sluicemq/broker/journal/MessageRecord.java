@@ -243,6 +243,19 @@ public final class MessageRecord {
 
     // ---- variable-length fields
 
+    /** The address that a message was published to. */
+    public record PublishAddress(String exchange, String routingKey) {}
+
+    /** Reads the address from a payload, which may be truncated after the routing key. */
+    public static PublishAddress address(ByteBuffer p) throws MalformedRecordException {
+        NumberCodec.require(p, QUEUES_AT);
+        int namesAt = (int) namesAt(p);
+        NumberCodec.require(p, namesAt);
+        ByteBuffer names = p.duplicate().order(p.order()).position(p.position() + namesAt);
+        NumberCodec.skipText(names);
+        return new PublishAddress(NumberCodec.readText(names), NumberCodec.readText(names));
+    }
+
     /** Returns the header size of a {@linkplain #check validated} payload. */
     public static int headerBytes(ByteBuffer p) throws MalformedRecordException {
         int start = p.position();

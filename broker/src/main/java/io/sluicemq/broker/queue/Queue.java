@@ -5,6 +5,7 @@ import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
@@ -12,6 +13,7 @@ import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -74,6 +76,10 @@ public final class Queue implements QueueContext {
     private final String virtualHost;
     private final QueueSpec spec;
     private final QueueOptions options;
+
+    /** The declared options completed from the address settings; readable on any loop. */
+    private final SnapshotRef<QueueOptions> effectiveOptions;
+
     private final Object owner;
     private final Loop loop;
     private final QueueBrokerServices effects;
@@ -119,6 +125,7 @@ public final class Queue implements QueueContext {
         this.virtualHost = virtualHost;
         this.spec = spec;
         this.options = options;
+        this.effectiveOptions = new SnapshotRef<>(options);
         this.owner = owner;
         this.loop = loop;
         this.effects = effects;
@@ -165,7 +172,12 @@ public final class Queue implements QueueContext {
 
     @Override
     public QueueOptions options() {
-        return options;
+        return effectiveOptions.get();
+    }
+
+    /** Applies dead-letter address settings. Call on the queue's loop, or before the queue is routable. */
+    public void deadLetterSettings(DeadLetterSettings settings) {
+        effectiveOptions.publish(options.withDefaults(settings));
     }
 
     @Override
@@ -246,6 +258,7 @@ public final class Queue implements QueueContext {
     public void restore(RecoveredMessages messages) {
         loop.assertCurrent();
         journaled.restore(messages);
+        pager.restoreCharges(messages.takeCharges());
         for (int level = 0; level < ready.levels(); level++) {
             PagedIndex index = messages.level(level);
             if (index != null) {

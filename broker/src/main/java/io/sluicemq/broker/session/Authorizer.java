@@ -3,7 +3,6 @@ package io.sluicemq.broker.session;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Permission;
 import io.sluicemq.api.TopologyOperations.BindingSpec;
@@ -18,7 +17,6 @@ import io.sluicemq.broker.metrics.LoopMetrics;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.HashSet;
-import java.util.Map;
 import java.util.Set;
 
 /**
@@ -130,7 +128,7 @@ final class Authorizer {
                 && !permissions().allows(Permission.CONFIGURE, named)) {
             return deny(Permission.CONFIGURE, Kind.QUEUE, named);
         }
-        return autoCreated && isConfigured(name, queue.arguments()) ? null : checkDeadLetterTargets(queue, named, own);
+        return checkDeadLetterTargets(queue, named, own);
     }
 
     private BrokerError checkDeadLetterTargets(QueueSpec queue, String name, boolean own) {
@@ -146,17 +144,6 @@ final class Authorizer {
         BrokerError error =
                 exchange == null ? null : publishTo(exchange.toString(), key == null ? null : key.toString());
         return error == null && expiry != null ? publishTo(DEFAULT_EXCHANGE, expiry.toString()) : error;
-    }
-
-    /** Whether the dead-letter and expiry arguments match the address settings. */
-    private boolean isConfigured(String queue, Map<String, Object> arguments) {
-        DeadLetterSettings configured = host.deadLetterSettings(queue);
-        Object exchange = arguments.get(DEAD_LETTER_EXCHANGE);
-        Object expiry = arguments.get(EXPIRY_ADDRESS);
-        return (exchange == null || exchange.equals(DEFAULT_EXCHANGE)
-                && configured.deadLetterAddress() != null
-                && configured.deadLetterAddress().equals(arguments.get(DEAD_LETTER_KEY)))
-                && (expiry == null || expiry.equals(configured.expiryAddress()));
     }
 
     BrokerError deleteQueue(String name) {

@@ -8,7 +8,6 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
@@ -371,11 +370,6 @@ public final class ServerSession
         } else {
             callback.onSuccess(proxy.queue().spec());
         }
-    }
-
-    @Override
-    public DeadLetterSettings deadLetterSettings(String address) {
-        return host.deadLetterSettings(address);
     }
 
     @Override

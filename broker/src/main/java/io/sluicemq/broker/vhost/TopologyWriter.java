@@ -324,6 +324,7 @@ public final class TopologyWriter {
         if (existing == null) {
             QueueSpec named = new QueueSpec(
                     name, spec.durable(), spec.exclusive(), spec.autoDelete(), spec.arguments());
+            host.createDeadLetterQueues(named);
             create(session, named, options, bound, response);
             return;
         }
@@ -398,6 +399,7 @@ public final class TopologyWriter {
         Queue queue = new Queue(
                 spec, options, host.name(), owned ? session : null, context.loop, host.effects(context.loop.index()),
                 host.newAccount(spec, context.loop));
+        queue.deadLetterSettings(host.deadLetterSettings(spec));
         TopologyRecord record = null;
         if (home.journal() != null && options.durable() && !owned) {
             queue.enableJournaling(host.newQueueId());
@@ -493,7 +495,7 @@ public final class TopologyWriter {
     }
 
     /** Restores the topology on the start-up thread, before the loops have work. Returns the unstarted queues. */
-    public List<QueueProxy> restore(RecoveredVirtualHost recovered) {
+    public List<QueueProxy> restore(RecoveredVirtualHost recovered, MulticastAccountRecovery accounts) {
         RoutingTable<QueueProxy> table = published.get();
         int exchanges = 0;
         int bindings = 0;
@@ -506,6 +508,7 @@ public final class TopologyWriter {
             if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 exchanges++;
+                host.updateExchangeAccount(each.name());
             }
         }
         List<QueueProxy> restored = new ArrayList<>();
@@ -516,11 +519,11 @@ public final class TopologyWriter {
                     each.spec(), each.optionsWith(host.filters()), host.name(), null, context.loop,
                     host.effects(context.loop.index()),
                     host.newAccount(each.spec(), context.loop));
+            queue.deadLetterSettings(host.deadLetterSettings(each.spec()));
             queue.enableJournaling(each.id());
             QueueProxy proxy = new QueueProxy(queue, context, each.declaredBy());
             if (table.addQueue(queue.name(), proxy) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
-                context.loop.execute(() -> proxy.restore(each.messages()));
                 restored.add(proxy);
                 host.usage().queues().acquire();
                 if (each.declaredBy() != null) {
@@ -540,13 +543,17 @@ public final class TopologyWriter {
             }
         }
         published.publish(table);
+        accounts.rebuild(host, recovered.queues());
+        for (RecoveredQueue each : recovered.queues()) {
+            QueueProxy proxy = table.queue(each.spec().name());
+            proxy.home().loop.execute(() -> proxy.restore(each.messages()));
+        }
         int exchangeCount = exchanges;
         int bindingCount = bindings;
         home.loop.execute(() -> {
             home.counters.queues += recovered.queues().size();
             home.counters.exchanges += exchangeCount;
             home.counters.bindings += bindingCount;
-            published.get().exchanges().forEach(exchange -> host.updateExchangeAccount(exchange.name()));
             host.slowConsumerSettings().restored(published.get());
         });
         return restored;

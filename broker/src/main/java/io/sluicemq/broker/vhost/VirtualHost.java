@@ -67,6 +67,7 @@ public final class VirtualHost implements RoutingView {
     private final SlowConsumerSettingsUpdater slowConsumerSettings;
     private final SnapshotRef<Map<String, CapacityAccount>> exchangeAccounts = new SnapshotRef<>(Map.of());
     private final TopicAccountRegistry topicAccounts;
+    private final DeadLetterQueueCreator deadLetterQueues = new DeadLetterQueueCreator(this);
 
     /**
      * @param queueIdStep the distance between this host's queue ids, which keeps them unique across hosts
@@ -259,8 +260,36 @@ public final class VirtualHost implements RoutingView {
         }
     }
 
-    public DeadLetterSettings deadLetterSettings(String address) {
-        return settings.get().deadLetterSettingsOf(address);
+    DeadLetterSettings deadLetterSettings(QueueSpec queue) {
+        return settings.get().deadLetterSettingsOf(queue);
+    }
+
+    /** Creates the dead-letter and expiry queues that a queue needs. Call on the topology's loop. */
+    void createDeadLetterQueues(QueueSpec queue) {
+        deadLetterQueues.createFor(deadLetterSettings(queue));
+    }
+
+    private boolean lacksDeadLetterQueues() {
+        return settings.get().deadLetterQueues().stream().anyMatch(queue -> table.get().queue(queue) == null);
+    }
+
+    private void createAllDeadLetterQueues() {
+        table.get().queues().stream()
+                .map(proxy -> deadLetterSettings(proxy.queue().spec()))
+                .distinct()
+                .forEach(deadLetterQueues::createFor);
+    }
+
+    /** Starts the recovered queues once their dead-letter queues exist. Call on the start-up thread. */
+    public void start(List<QueueProxy> recovered) {
+        if (lacksDeadLetterQueues()) {
+            home.loop.execute(() -> {
+                createAllDeadLetterQueues();
+                recovered.forEach(queue -> queue.run(home.loop, queue::start));
+            });
+        } else {
+            recovered.forEach(queue -> queue.home().loop.execute(queue::start));
+        }
     }
 
     /** Whether the address is configured as a dead-letter or expiry address. May be called on any loop. */
@@ -279,12 +308,16 @@ public final class VirtualHost implements RoutingView {
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
         exchangeAccounts.get().keySet().forEach(this::updateExchangeAccount); // includes deleted exchanges
         slowConsumerSettings.settings(next, table.get());
+        if (lacksDeadLetterQueues()) {
+            createAllDeadLetterQueues();
+        }
         for (int i = 0; i < contexts.length; i++) {
             LoopContext context = contexts[i];
             CompletableFuture<Void> done = applied.get(i);
             home.loop.send(context.loop, () -> {
                 for (Queue queue : context.queues.toArray(Queue[]::new)) {
                     if (queue.account().virtualHost().equals(name)) {
+                        queue.deadLetterSettings(next.deadLetterSettingsOf(queue.spec()));
                         queue.limits(next.limitsOf(queue.spec()));
                     }
                 }

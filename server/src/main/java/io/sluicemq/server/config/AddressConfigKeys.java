@@ -96,8 +96,8 @@ public final class AddressConfigKeys {
             "max-delivery-attempts",
             OptionType.INT.orNone(DeadLetterSettings.UNLIMITED),
             "Maximum deliveries of a message before it is dead-lettered. Like `dead-letter-address` and"
-                    + " `expiry-address`, it applies to queues auto-created by AMQP 1.0 clients and to subscriptions"
-                    + " (matched by topic name). Changes affect only queues created afterwards.")
+                    + " `expiry-address`, it applies to every queue; subscriptions are matched by topic name."
+                    + " Queue arguments take precedence.")
             .atLeast(1)
             .example("10");
 

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue.checkpoint;
 
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCapacityCharge;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.IndexBlockCodec;
@@ -12,6 +13,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongConsumer;
 import java.util.function.LongUnaryOperator;
 import org.agrona.collections.LongHashSet;
 
@@ -32,6 +34,7 @@ public final class RecoveredMessages {
     private final LongHashSet possibleDuplicates = new LongHashSet();
     private Map<Long, Integer> failed = new HashMap<>();
     private long deliveredUpTo = QueueEntry.NOT_JOURNALED;
+    private Map<Long, MessageCapacityCharge> charges = Map.of();
 
     public RecoveredMessages(QueueOptions options) {
         this.options = options;
@@ -221,6 +224,44 @@ public final class RecoveredMessages {
                 return at;
             }
             at = next;
+        }
+    }
+
+    /** Reports the position of each message. Call after {@link #finish}. */
+    public void forEachPosition(LongConsumer action) {
+        forEachReady((position, share, headerBytes, bodyBytes, expires, message) -> action.accept(position));
+        scheduled.forEach(entry -> action.accept(entry.location));
+    }
+
+    public interface ChargeLookup {
+        /** Returns a message's charge to its topic or exchange, or null. */
+        MessageCapacityCharge chargeOf(long position, int sizeBytes);
+    }
+
+    /** Looks up each message's charge. Call after {@link #finish}. */
+    public void attachCharges(ChargeLookup lookup) {
+        charges = new HashMap<>();
+        forEachReady((position, share, headerBytes, bodyBytes, expires, message) -> {
+            MessageCapacityCharge charge = lookup.chargeOf(position, headerBytes + bodyBytes + Message.OVERHEAD_BYTES);
+            if (charge != null) {
+                charges.put(position, charge);
+            }
+        });
+        scheduled.forEach(entry -> entry.charge = lookup.chargeOf(entry.location, entry.sizeBytes()));
+    }
+
+    /** Removes and returns the charges of the ready messages, by position. */
+    public Map<Long, MessageCapacityCharge> takeCharges() {
+        Map<Long, MessageCapacityCharge> taken = charges;
+        charges = Map.of();
+        return taken;
+    }
+
+    private void forEachReady(PagedIndex.EntryVisitor visitor) {
+        for (PagedIndex index : levels) {
+            if (index != null) {
+                index.forEach(visitor);
+            }
         }
     }
 

@@ -28,7 +28,6 @@ import io.sluicemq.broker.queue.pending.RateMeter;
 public final class AckHandler {
 
     private final QueueContext queue;
-    private final QueueOptions options;
     private final ReadyMessages ready;
     private final PendingMessages pending;
     private final DequeueHandler dequeue;
@@ -47,7 +46,6 @@ public final class AckHandler {
             ExpiryScheduler expiry, QueueConsumers consumers, MessageGroups groups,
             UndeliverableHereIndex undeliverable, RateMeter rates, UnackedMessages unacked, Dispatcher dispatcher) {
         this.queue = queue;
-        this.options = queue.options();
         this.ready = ready;
         this.pending = pending;
         this.dequeue = dequeue;
@@ -128,6 +126,7 @@ public final class AckHandler {
     private boolean countFailure(QueueEntry entry, Completion completion) {
         entry.redelivered = true;
         entry.deliveryCount++;
+        QueueOptions options = queue.options();
         if (options.countsDeliveries() && entry.deliveryCount > options.deliveryLimit()) {
             dequeue.deadLetter(entry, DeadLetterEvent.Reason.DELIVERY_LIMIT, completion);
             return false;

@@ -11,7 +11,6 @@ import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
 import io.sluicemq.broker.queue.index.ReadyMessages;
-import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.DequeueHandler;
 import io.sluicemq.broker.queue.pending.PendingMessages;
@@ -32,7 +31,6 @@ public final class OverflowPolicyHandler {
     static final int MAX_DROPS_PER_ITERATION = 4096;
 
     private final QueueContext queue;
-    private final QueueOptions options;
     private final QueueLengthLimit limit;
     private final ReadyMessages ready;
     private final PendingMessages pending;
@@ -53,7 +51,6 @@ public final class OverflowPolicyHandler {
             Dispatcher dispatcher, SlowConsumerDetector slowConsumers) {
         this.queue = queue;
         this.loop = queue.loop();
-        this.options = queue.options();
         this.limit = limit;
         this.ready = ready;
         this.pending = pending;
@@ -184,7 +181,7 @@ public final class OverflowPolicyHandler {
             QueueEntry entry = ready.first(level);
             if (entry != null) {
                 dequeue.evict(entry, DeadLetterEvent.Reason.MAX_LENGTH);
-            } else if (pager.isLoading(level) || options.deadLetters(DeadLetterEvent.Reason.MAX_LENGTH)) {
+            } else if (pager.isLoading(level) || queue.options().deadLetters(DeadLetterEvent.Reason.MAX_LENGTH)) {
                 // It is dropped once it has been paged in.
                 pager.load(level);
                 return;

@@ -128,7 +128,7 @@ public final class ExpiryScheduler {
             startTimer(entry.expiresAtMillis, now);
         }
         if (pager != null && pending.hasExpiring()) {
-            pager.expireDue(now, options.deadLetters(DeadLetterEvent.Reason.EXPIRED));
+            pager.expireDue(now, queue.options().deadLetters(DeadLetterEvent.Reason.EXPIRED));
             trackPaged();
         }
     }

@@ -23,7 +23,7 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
     /** Null if the message is in the journal. */
     public Message message;
     /** Its charge to accounts other than the queue's; may be null. */
-    public final MessageCapacityCharge charge;
+    public MessageCapacityCharge charge;
     public long arrivalOrder;
 
     public ScheduledMessage(

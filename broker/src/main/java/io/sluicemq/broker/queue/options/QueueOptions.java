@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.options;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
@@ -74,6 +75,24 @@ public record QueueOptions(
         REJECT_PUBLISH,
         /** Rejects and dead-letters the new message. */
         REJECT_PUBLISH_DLX
+    }
+
+    /** Fills unset options from address settings. A declared dead-letter exchange overrides both addresses. */
+    public QueueOptions withDefaults(DeadLetterSettings settings) {
+        if (settings.equals(DeadLetterSettings.NONE)) {
+            return this;
+        }
+        boolean inheritsTarget = deadLetterExchange == null && settings.deadLetterAddress() != null;
+        boolean inheritsLimit = !countsDeliveries() && settings.maxDeliveryAttempts() != DeadLetterSettings.UNLIMITED;
+        return new QueueOptions(
+                durable, exclusive, autoDelete, deletedWithConnection, messageTtlMillis, expiresMillis, maxMessages,
+                maxBodyBytes, overflow,
+                inheritsTarget ? DEFAULT_EXCHANGE : deadLetterExchange,
+                inheritsTarget ? settings.deadLetterAddress() : deadLetterRoutingKey,
+                deadLetters() ? expiryAddress : settings.expiryAddress(),
+                maxPriority, singleActiveConsumer,
+                inheritsLimit ? settings.maxDeliveryAttempts() - 1L : deliveryLimit,
+                noLocal, filter, noLocalIdentity);
     }
 
     /** Returns whether the queue filters messages in addition to its bindings. */

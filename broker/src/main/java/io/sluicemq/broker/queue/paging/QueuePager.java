@@ -21,6 +21,7 @@ import io.sluicemq.broker.queue.pending.DequeueHandler;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
@@ -224,6 +225,11 @@ public final class QueuePager implements PagedMessageExpiry {
         ready.addPagedCount(1);
         charges.put(PagedIndex.position(entry.location), entry.charge);
         updateMemoryUsage();
+    }
+
+    /** Adds the charges of recovered messages, by position. Call before {@link #restore}. */
+    public void restoreCharges(Map<Long, MessageCapacityCharge> recovered) {
+        recovered.forEach(charges::put);
     }
 
     public void restore(int level, PagedIndex index) {

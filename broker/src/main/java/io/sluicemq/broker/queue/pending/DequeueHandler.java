@@ -14,7 +14,6 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.ExpiryIndex;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
-import io.sluicemq.broker.queue.options.QueueOptions;
 
 /**
  * Removes messages from a queue permanently, releasing each exactly once from its accounts, message memory and the
@@ -27,7 +26,6 @@ public final class DequeueHandler {
     private static final int MAX_BLOCKED_DEAD_LETTERS = 1024;
 
     private final QueueContext queue;
-    private final QueueOptions options;
     private final ReadyMessages ready;
     private final PendingMessages pending;
     private final ExpiryIndex expiryIndex;
@@ -41,7 +39,6 @@ public final class DequeueHandler {
             QueueContext queue, ReadyMessages ready, PendingMessages pending, ExpiryIndex expiryIndex,
             JournaledMessages journaled, UndeliverableHereIndex undeliverable) {
         this.queue = queue;
-        this.options = queue.options();
         this.ready = ready;
         this.pending = pending;
         this.expiryIndex = expiryIndex;
@@ -169,7 +166,7 @@ public final class DequeueHandler {
             Message message, DeadLetterEvent.Reason reason, long position, int share, long expiresAtMillis,
             Completion completion) {
         // Producers keep causing overflow, so these dead letters must not accumulate without bound.
-        if (options.deadLetters(reason)
+        if (queue.options().deadLetters(reason)
                 && (reason != DeadLetterEvent.Reason.MAX_LENGTH || !isDeadLetterBacklogFull())) {
             journaled.addDeadLetter(
                     ready.level(message.priority()), position, share, message.headerBytes(), message.bodyBytes(),
@@ -184,6 +181,6 @@ public final class DequeueHandler {
 
     /** Returns whether so many dead letters are blocked that consumers must not cause more. */
     public boolean isDeadLetterBacklogFull() {
-        return options.deadLetters() && deadLetterBacklog.blockedCount() >= MAX_BLOCKED_DEAD_LETTERS;
+        return queue.options().deadLetters() && deadLetterBacklog.blockedCount() >= MAX_BLOCKED_DEAD_LETTERS;
     }
 }

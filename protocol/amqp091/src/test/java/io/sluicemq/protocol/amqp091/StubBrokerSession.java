@@ -9,7 +9,6 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
@@ -319,11 +318,6 @@ final class StubBrokerSession implements Broker, BrokerSession {
     public BrokerError openChannel() {
         onChannelsChanged(1);
         return null;
-    }
-
-    @Override
-    public DeadLetterSettings deadLetterSettings(String address) {
-        return DeadLetterSettings.NONE;
     }
 
     @Override

@@ -35,7 +35,7 @@ public final class TerminusResolver {
         QueueAutoCreator queueCreator = new QueueAutoCreator(client);
         this.destinations = new DestinationResolver(client, options.autoCreateQueues(), queueCreator);
         this.dynamicNodes = new TemporaryDestinationRegistry(client, options.names());
-        this.subscriptions = new TopicSubscriptionResolver(client, containerId, destinations, queueCreator);
+        this.subscriptions = new TopicSubscriptionResolver(client, containerId, destinations);
     }
 
     // ---- targets

@@ -42,7 +42,6 @@ final class TopicSubscriptionResolver {
     private final TopologyOperations client;
     private final String container;
     private final DestinationResolver destinations;
-    private final QueueAutoCreator queueCreator;
     private final Map<String, PrivateSubscription> privateByLink = new HashMap<>();
 
     /** @param holder the owning link's attach response, whose identity distinguishes it from earlier links */
@@ -56,12 +55,10 @@ final class TopicSubscriptionResolver {
             Binding binding,
             boolean global) {}
 
-    TopicSubscriptionResolver(TopologyOperations client, String container, DestinationResolver destinations,
-            QueueAutoCreator queueCreator) {
+    TopicSubscriptionResolver(TopologyOperations client, String container, DestinationResolver destinations) {
         this.client = client;
         this.container = container;
         this.destinations = destinations;
-        this.queueCreator = queueCreator;
     }
 
     /** Subscribes to the exchange named after the topic, or otherwise to that key of {@code amq.topic}. */
@@ -166,8 +163,7 @@ final class TopicSubscriptionResolver {
         if (resumed) {
             declarePrivate(request, existing.queue, callback);
         } else {
-            configure(request, new QueueSpec("", false, true, false, request.info.arguments()), callback,
-                    queue -> declarePrivate(request, queue, callback));
+            declarePrivate(request, new QueueSpec("", false, true, false, request.info.arguments()), callback);
         }
     }
 
@@ -202,16 +198,16 @@ final class TopicSubscriptionResolver {
                         replace(request, requested, lifetime, callback);
                     }
                 },
-                missing -> createNamed(request, requested, lifetime, callback)));
+                missing -> declareNamed(request, requested, lifetime, callback)));
     }
 
     private void replace(Request request, QueueSpec requested, QueueLifetime lifetime,
             TerminusCallback<ResolvedSource> callback) {
         client.deleteQueue(requested.name(), true, false, new BrokerCallbackAdapter<>(
-                count -> createNamed(request, requested, lifetime, callback),
+                count -> declareNamed(request, requested, lifetime, callback),
                 error -> {
                     if (error instanceof BrokerError.NotFound) {
-                        createNamed(request, requested, lifetime, callback);
+                        declareNamed(request, requested, lifetime, callback);
                     } else if (error instanceof BrokerError.InUse) {
                         callback.onFailure(new Amqp10Error(
                                 AmqpError.RESOURCE_LOCKED,
@@ -220,19 +216,6 @@ final class TopicSubscriptionResolver {
                         callback.onFailure(Amqp10Error.of(error));
                     }
                 }));
-    }
-
-    private void createNamed(Request request, QueueSpec queue, QueueLifetime lifetime,
-            TerminusCallback<ResolvedSource> callback) {
-        configure(request, queue, callback, configured -> declareNamed(request, configured, lifetime, callback));
-    }
-
-    /** Applies the topic's address settings to a new queue. */
-    private void configure(Request request, QueueSpec queue, TerminusCallback<?> callback, Consumer<QueueSpec> then) {
-        queueCreator.arguments(
-                request.info.topic(), queue.arguments(),
-                TerminusCallback.chain(callback, arguments -> then.accept(new QueueSpec(
-                        queue.name(), queue.durable(), queue.exclusive(), queue.autoDelete(), arguments))));
     }
 
     private void declareNamed(Request request, QueueSpec queue, QueueLifetime lifetime,

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import java.util.List;
 import java.util.Map;
@@ -25,13 +27,20 @@ class QueueAutoCreatorTest {
                 expired);
     }
 
+    /** The settings in effect for a queue. */
+    private DeadLetterSettings settings(String queue) {
+        QueueOptions options = ((ServerSession) peer.client).host().table().queue(queue).queue().options();
+        return new DeadLetterSettings(
+                options.countsDeliveries() ? (int) options.deliveryLimit() + 1 : DeadLetterSettings.UNLIMITED,
+                options.deadLetterRoutingKey(), options.expiryAddress());
+    }
+
     @Test
     void shouldApplyAddressSettings() {
         peer.target("orders.eu").ok();
 
-        assertThat(peer.arguments("orders.eu")).isEqualTo(Map.of(
-                "x-max-priority", 9, "x-made-by-use", true, "x-delivery-limit", 2, "x-dead-letter-exchange", "",
-                "x-dead-letter-routing-key", "orders.failed", "x-expiry-address", "orders.expired"));
+        assertThat(peer.arguments("orders.eu")).isEqualTo(Map.of("x-max-priority", 9, "x-made-by-use", true));
+        assertThat(settings("orders.eu")).isEqualTo(new DeadLetterSettings(3, "orders.failed", "orders.expired"));
     }
 
     @Test
@@ -42,6 +51,8 @@ class QueueAutoCreatorTest {
         assertThat(List.of("orders.failed", "orders.expired", "same"))
                 .allSatisfy(name -> assertThat(peer.arguments(name))
                         .isEqualTo(Map.of("x-max-priority", 9, "x-made-by-use", true)));
+        assertThat(List.of("orders.failed", "orders.expired", "same")).map(this::settings)
+                .containsOnly(DeadLetterSettings.NONE);
         assertThat(peer.queueExists("DLQ")).isFalse();
     }
 
@@ -59,7 +70,9 @@ class QueueAutoCreatorTest {
         peer.target("orders.expired").ok();
 
         assertThat(peer.arguments("DLQ")).containsOnlyKeys("x-max-priority", "x-made-by-use");
+        assertThat(settings("DLQ")).isEqualTo(DeadLetterSettings.NONE);
         assertThat(peer.arguments("orders.expired")).containsOnlyKeys("x-max-priority", "x-made-by-use");
+        assertThat(settings("orders.expired")).isEqualTo(DeadLetterSettings.NONE);
     }
 
     @Test
@@ -67,6 +80,7 @@ class QueueAutoCreatorTest {
         peer.target("orders.plain").ok();
 
         assertThat(peer.arguments("orders.plain")).containsOnlyKeys("x-max-priority", "x-made-by-use");
+        assertThat(settings("orders.plain")).isEqualTo(DeadLetterSettings.NONE);
     }
 
     @Test
@@ -75,16 +89,15 @@ class QueueAutoCreatorTest {
         String nonDurable = peer.source("link", TerminusTestClient.nonDurable("stocks.ibm")).ok().queue();
 
         for (String queue : List.of(durable, nonDurable)) {
-            assertThat(peer.arguments(queue)).containsAllEntriesOf(Map.of(
-                    "x-topic", "stocks.ibm", "x-delivery-limit", 0, "x-dead-letter-routing-key", "DLQ",
-                    "x-expiry-address", "stale"));
+            assertThat(peer.arguments(queue)).containsEntry("x-topic", "stocks.ibm");
+            assertThat(settings(queue)).isEqualTo(new DeadLetterSettings(1, "DLQ", "stale"));
         }
         assertThat(peer.queueExists("DLQ")).isTrue();
         assertThat(peer.queueExists("stale")).isTrue();
     }
 
     @Test
-    void shouldKeepSettingsAfterReconfiguration() {
+    void shouldKeepQueuesAndApplyNewSettingsAfterReconfiguration() {
         String durable = peer.source("name", TerminusTestClient.durable("stocks.ibm")).ok().queue();
         String nonDurable = peer.source("link", TerminusTestClient.nonDurable("stocks.ibm")).ok().queue();
         peer.target("orders.eu").ok();
@@ -97,8 +110,8 @@ class QueueAutoCreatorTest {
         peer.target("orders.eu").ok();
         peer.target("new").ok();
         assertThat(peer.arguments(durable)).isEqualTo(before);
-        assertThat(peer.arguments("orders.eu")).containsEntry("x-delivery-limit", 2);
-        assertThat(peer.arguments("new")).containsEntry("x-delivery-limit", 6);
+        assertThat(List.of(durable, nonDurable, "orders.eu", "new")).map(this::settings)
+                .containsOnly(new DeadLetterSettings(7, "other", null));
     }
 
     @Test

@@ -1,0 +1,95 @@
+package io.sluicemq.broker.vhost;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.DeadLetterSettings;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.TopologyOperations.QueueStatus;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Creates the dead-letter and expiry queues that address settings name, once a queue needs them. */
+@LoopOwned
+final class DeadLetterQueueCreator implements QueueOwner {
+
+    private static final Map<String, Object> ARGUMENTS = Map.of("x-max-priority", 9, QueueSpec.AUTO_CREATED, true);
+    private static final Logger LOG = LoggerFactory.getLogger(DeadLetterQueueCreator.class);
+
+    private final UserPrincipal principal = UserPrincipal.named("(broker)", UserAccess.ALL);
+    private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.MINUTES.toNanos(1));
+    private final VirtualHost host;
+
+    DeadLetterQueueCreator(VirtualHost host) {
+        this.host = host;
+    }
+
+    /** Creates the missing queues. Call on the topology's loop. */
+    void createFor(DeadLetterSettings settings) {
+        create(settings.deadLetterAddress());
+        create(settings.expiryAddress());
+    }
+
+    private void create(String name) {
+        if (name == null || host.table().queue(name) != null) {
+            return;
+        }
+        QueueSpec spec = new QueueSpec(name, true, false, false, ARGUMENTS);
+        QueueOptions options;
+        try {
+            options = QueueOptions.parse(spec, host.name());
+        } catch (QueueOptions.InvalidQueueArgumentException e) {
+            throw new IllegalStateException("invalid dead-letter queue arguments", e);
+        }
+        Loop loop = context().loop;
+        host.topology().declareQueue(this, spec, options, null, new CrossLoopCallback<>(loop, new Callback<>() {
+            @Override
+            public void onSuccess(QueueStatus status) {}
+
+            @Override
+            public void onFailure(BrokerError error) {
+                if (failures.tryAcquire(loop.nanoTime()) > 0) {
+                    LogEvent.DEAD_LETTER_QUEUE_NOT_CREATED.log(LOG,
+                            "Failed to create dead-letter queue '{}' in virtual host '{}': {}", name, host.name(),
+                            error);
+                }
+            }
+        }));
+    }
+
+    @Override
+    public UserPrincipal principal() {
+        return principal;
+    }
+
+    @Override
+    public LoopContext context() {
+        return host.home();
+    }
+
+    @Override
+    public void addOwnedQueue(QueueProxy queue) {
+        throw new IllegalStateException("a dead-letter queue has no owner");
+    }
+
+    @Override
+    public void removeOwnedQueue(QueueProxy queue) {
+        throw new IllegalStateException("a dead-letter queue has no owner");
+    }
+
+    @Override
+    public String toString() {
+        return "address-settings";
+    }
+}
