@@ -5,6 +5,7 @@ import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.ConsumerOperations.ReplyAddress;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.PublishDestination.UnroutableOutcome;
+import java.util.Map;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 
 /** Resolves addresses against the current topology, without caching, and auto-creates queues where allowed. */
@@ -17,15 +18,30 @@ final class DestinationResolver {
     private final BrokerSession client;
     private final boolean autoCreateQueues;
     private final QueueAutoCreator queueCreator;
+    private final QualifiedQueueResolver qualifiedQueues;
 
     DestinationResolver(BrokerSession client, boolean autoCreateQueues, QueueAutoCreator queueCreator) {
         this.client = client;
         this.autoCreateQueues = autoCreateQueues;
         this.queueCreator = queueCreator;
+        this.qualifiedQueues = new QualifiedQueueResolver(client, this);
+    }
+
+    QualifiedQueueResolver qualifiedQueues() {
+        return qualifiedQueues;
     }
 
     void resolve(String address, DestinationKind kind, TerminusCallback<PublishDestination> callback) {
-        switch (LinkAddress.parse(address, kind)) {
+        LinkAddress parsed = LinkAddress.parse(address, kind);
+        QualifiedQueueResolver.QualifiedName qualified = qualifiedQueues.parse(parsed);
+        if (qualified != null) {
+            if (!failIfDenied("", qualified.queue(), callback)) {
+                qualifiedQueues.ensureBound(qualified, TerminusCallback.chain(
+                        callback, bound -> queue(qualified.queue(), !qualified.multicast(), callback)));
+            }
+            return;
+        }
+        switch (parsed) {
             case LinkAddress.Invalid invalid -> callback.onFailure(Amqp10Error.invalid(invalid.reason()));
             case LinkAddress.Name name when isExchangeOnly(name.name()) -> exchange(
                     name.name(), null, UnroutableOutcome.ACCEPTED, callback);
@@ -41,12 +57,13 @@ final class DestinationResolver {
 
     /** Returns whether the name belongs to an exchange and not also to a queue. */
     boolean isExchangeOnly(String name) {
-        if (!exchangeExists(name)) {
-            return false;
-        }
+        return exchangeExists(name) && !queueExists(name);
+    }
+
+    boolean queueExists(String name) {
         boolean[] queue = new boolean[1];
         client.describeQueue(name, new BrokerCallbackAdapter<>(spec -> queue[0] = true, error -> {}));
-        return !queue[0];
+        return queue[0];
     }
 
     boolean exchangeExists(String exchange) {
@@ -70,18 +87,19 @@ final class DestinationResolver {
         client.describeQueue(name, new BrokerCallbackAdapter<>(
                 spec -> callback.onSuccess(PublishDestination.queue(name)),
                 missing -> create(
-                        name, create, missing,
+                        name, Map.of(), create, missing,
                         TerminusCallback.chain(callback,
                                 created -> callback.onSuccess(PublishDestination.queue(name))))));
     }
 
     /** Auto-creates a queue if requested and allowed; otherwise fails with {@code missing}. */
-    void create(String name, boolean requested, BrokerError missing, TerminusCallback<Void> callback) {
+    void create(String name, Map<String, Object> extraArguments, boolean requested, BrokerError missing,
+            TerminusCallback<Void> callback) {
         if (!requested || !autoCreateQueues || name.startsWith(RESERVED_PREFIX)) {
             callback.onFailure(Amqp10Error.of(missing));
             return;
         }
-        queueCreator.create(name, callback);
+        queueCreator.create(name, extraArguments, callback);
     }
 
     private void topic(LinkAddress.Topic topic, TerminusCallback<PublishDestination> callback) {

@@ -21,8 +21,9 @@ final class QueueAutoCreator {
     }
 
     /** Creates a durable, non-exclusive queue unless it already exists. */
-    void create(String name, TerminusCallback<Void> callback) {
+    void create(String name, Map<String, Object> extraArguments, TerminusCallback<Void> callback) {
         Map<String, Object> arguments = new HashMap<>(WITH_PRIORITIES);
+        arguments.putAll(extraArguments);
         arguments.put(QueueSpec.AUTO_CREATED, true);
         client.declareQueue(new QueueSpec(name, true, false, false, arguments), new BrokerCallbackAdapter<>(
                 status -> callback.onSuccess(null),

@@ -126,7 +126,16 @@ public final class TerminusResolver {
                     name, new LinkKey(linkName, false), node.response().getExpiryPolicy());
             callback.onSuccess(link == null ? node : withLink(node, link));
         });
-        switch (LinkAddress.parse(address, kind)) {
+        LinkAddress parsed = LinkAddress.parse(address, kind);
+        QualifiedQueueResolver.QualifiedName qualified = destinations.qualifiedQueues().parse(parsed);
+        if (qualified != null) {
+            // A topic subscriber requests the copy mode, which on a queue would mean browsing.
+            Source source = parsed instanceof LinkAddress.Topic ? requested.copy().setDistributionMode(MOVE) : requested;
+            destinations.qualifiedQueues().ensureBound(qualified, TerminusCallback.chain(callback,
+                    bound -> queue(linkName, source, kind, qualified.queue(), !qualified.multicast(), filters, linked)));
+            return;
+        }
+        switch (parsed) {
             case LinkAddress.Invalid invalid -> callback.onFailure(Amqp10Error.invalid(invalid.reason()));
             case LinkAddress.Name name when destinations.isExchangeOnly(name.name()) -> subscriptions.toExchange(
                     linkName, requested, kind, new LinkAddress.Exchange(name.name(), null, false), filters, linked);
@@ -151,7 +160,7 @@ public final class TerminusResolver {
                 callback.onFailure(Amqp10Error.of(error));
                 return;
             }
-            destinations.create(name, create, error, TerminusCallback.chain(callback, result -> found.run()));
+            destinations.create(name, Map.of(), create, error, TerminusCallback.chain(callback, result -> found.run()));
         }));
     }
 

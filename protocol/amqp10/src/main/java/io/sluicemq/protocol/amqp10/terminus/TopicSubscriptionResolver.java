@@ -93,7 +93,7 @@ final class TopicSubscriptionResolver {
         }));
     }
 
-    private static String keyForAll(ExchangeSpec exchange) {
+    static String keyForAll(ExchangeSpec exchange) {
         return exchange.type().equals("topic") ? "#" : "";
     }
 
