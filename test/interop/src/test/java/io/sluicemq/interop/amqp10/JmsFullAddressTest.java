@@ -28,12 +28,14 @@ import jakarta.jms.MessageProducer;
 import jakarta.jms.Queue;
 import jakarta.jms.ResourceAllocationException;
 import jakarta.jms.Session;
+import jakarta.jms.Topic;
 import jakarta.jms.TransactionRolledBackException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -115,6 +117,31 @@ class JmsFullAddressTest {
     }
 
     // ---- isolation
+
+    @Test
+    void shouldBlockOnlyTheFullTopicCountingOfflineSubscriptionsTogether(InteropFixture lab) throws Exception {
+        String prefix = "t" + UUID.randomUUID();
+        lab.limit(AddressOptions.match("jms.topic." + prefix + ".*").maxSizeMessages(LIMIT)
+                .fullPolicy(AddressFullPolicy.BLOCK));
+        Connection connection = QpidJmsClient.connect(lab);
+        Session session = connection.createSession();
+        Topic audit = session.createTopic(prefix + ".audit");
+        Topic prices = session.createTopic(prefix + ".prices");
+        session.createSharedDurableConsumer(audit, prefix + "-first", "n < 60").close();
+        session.createSharedDurableConsumer(audit, prefix + "-rest", "n >= 60").close();
+        MessageConsumer priceConsumer = session.createConsumer(prices);
+        Session sending = connection.createSession();
+
+        BackgroundSender blocked = new BackgroundSender(sending, sending.createProducer(audit), LIMIT + 20, BODY_BYTES);
+        InteropFixture.until("the topic is full", () -> blocked.sent() >= LIMIT);
+        new BackgroundSender(session, session.createProducer(prices), 20, BODY_BYTES).shouldFinish();
+        shouldReceive(priceConsumer, 20);
+
+        assertThat(blocked.sent()).isEqualTo(LIMIT);
+        session.unsubscribe(prefix + "-first");
+        blocked.shouldFinish();
+        session.unsubscribe(prefix + "-rest");
+    }
 
     @ParameterizedTest
     @CsvSource({"1, false", "2, false", "1, true", "2, true"})

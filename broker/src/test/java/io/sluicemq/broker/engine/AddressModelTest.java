@@ -1,0 +1,272 @@
+package io.sluicemq.broker.engine;
+
+import static io.sluicemq.broker.capacity.AddressFullPolicy.BLOCK;
+import static io.sluicemq.broker.capacity.AddressFullPolicy.DROP;
+import static io.sluicemq.broker.capacity.AddressFullPolicy.FAIL;
+import static io.sluicemq.broker.capacity.AddressFullPolicy.PAGE;
+import static io.sluicemq.broker.capacity.AddressFullPolicy.RING;
+import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.engine.TestBroker.persistent;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.TopologyOperations.QueueStatus;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.capacity.AddressSettings.Rule;
+import io.sluicemq.broker.capacity.AddressState;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.TopicAccountRegistry;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.session.ServerSession;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Topic accounts, their recovery, and the address settings of queues. */
+class AddressModelTest {
+
+    private static final String TOPICS = AddressSettings.TOPIC_EXCHANGE;
+
+    private JournaledTestBroker broker;
+    private TestClient client;
+
+    private static Rule limit(String match, AddressFullPolicy policy, long messages) {
+        return new Rule(match, null, messages, policy, null, null, null, null);
+    }
+
+    private static Rule deadLetters(int attempts, String queue) {
+        return new Rule("#", null, null, null, null, null, null, null, attempts, queue, null);
+    }
+
+    private static JournaledTestBroker.Setup setup(Rule... rules) {
+        return new JournaledTestBroker.Setup(2).withAddressSettings(new AddressSettings(List.of(rules)));
+    }
+
+    private void start(Rule... rules) {
+        use(JournaledTestBroker.open(setup(rules)));
+    }
+
+    private void use(JournaledTestBroker next) {
+        broker = next;
+        client = broker.connect(1);
+    }
+
+    private void reload(Rule... rules) {
+        broker.engine.addressSettings(new AddressSettings(List.of(rules)));
+        broker.settle();
+    }
+
+    private void bind(String queue, String exchange, String key, Map<String, Object> arguments) {
+        client.<QueueStatus>asks(reply -> client.client.declareBoundQueue(
+                new QueueSpec(queue, true, false, false, arguments), exchange, key, reply)).result();
+    }
+
+    private void bind(String queue, String topic) {
+        bind(queue, TOPICS, topic, Map.of());
+    }
+
+    private void subscribe(String queue, String topic) {
+        bind(queue, TOPICS, topic, Map.of(QueueSpec.SUBSCRIPTION_TOPIC, topic));
+    }
+
+    /** Returns the result of the last publish. */
+    private RecordingCallback<Void> publish(String topic, int count) {
+        for (int i = 1; i < count; i++) {
+            client.publishesConfirmed(persistent(TOPICS, topic, "m" + i)).result();
+        }
+        return client.publishesConfirmed(persistent(TOPICS, topic, "last"));
+    }
+
+    private void purge(String queue) {
+        client.<Long>asks(reply -> client.client.purgeQueue(queue, reply)).result();
+    }
+
+    private CapacityAccount account(String exchange, String key) {
+        return ((ServerSession) client.client).host().multicastAccount(exchange, key);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"audit", "#", "jms.topic.audit", "jms.topic.#"})
+    void shouldBlockOnlyTheFullTopicCountingAllSubscriptions(String match) {
+        start(limit(match, BLOCK, 4));
+        subscribe("a", "audit");
+        bind("b", "audit");
+        subscribe("c", "prices");
+        RecordingCallback<Void> blocked = publish("audit", 5);
+
+        publish("prices", 3).result();
+        purge("a");
+        assertThat(blocked.done).isFalse();
+        CompletableFuture<List<AddressState>> states = broker.engine.addressStates("/", null, true);
+        broker.advanceMillis(300);
+        assertThat(states.getNow(List.of())).singleElement().satisfies(state -> {
+            assertThat(state.kind() + " " + state.address()).isEqualTo("topic audit");
+            assertThat(state.queues()).map(AddressState.QueueState::name).containsExactly("b", "a");
+        });
+
+        purge("b");
+        blocked.result();
+    }
+
+    @Test
+    void shouldReserveCreditInTheTopic() {
+        start(limit("audit", BLOCK, 4));
+        bind("a", "audit");
+
+        assertThat(new TestCreditLink(client, TOPICS, "audit").asks(100, 300)).isEqualTo(4);
+    }
+
+    @Test
+    void shouldFailOrDropWhenTheTopicIsFull() {
+        start(limit("fails", FAIL, 2), limit("drops", DROP, 2));
+        bind("a", "#");
+
+        assertThat(publish("fails", 3).error()).isInstanceOf(BrokerError.AddressFull.class);
+        publish("drops", 3).result();
+        assertThat(client.depth("a")).isEqualTo(4);
+    }
+
+    @Test
+    void shouldApplyRingAndPageToSubscriptions() {
+        start(limit("#", BLOCK, 1), limit("ticks", RING, 2), limit("audit", PAGE, 2));
+        subscribe("a", "ticks");
+        subscribe("b", "audit");
+
+        publish("ticks", 9).result();
+        publish("audit", 9).result();
+
+        assertThat(client.consumes("a", 0).texts()).containsExactly("m8", "last");
+        assertThat(client.depth("b")).isEqualTo(9);
+        assertThat(broker.queue("b").residentMessages()).isEqualTo(2);
+    }
+
+    @Test
+    void shouldBlockAtThePageLimitUntilAReloadRemovesIt() {
+        start();
+        bind("a", "audit");
+        reload(new Rule("audit", null, null, PAGE, null, 3L * Message.OVERHEAD_BYTES, null, null));
+        RecordingCallback<Void> blocked = publish("audit", 3);
+        assertThat(blocked.done).isFalse();
+
+        reload();
+
+        blocked.result();
+    }
+
+    @Test
+    void shouldShareALimitThatNamesTheTopicExchange() {
+        start(limit("#", FAIL, 100), limit(TOPICS, FAIL, 2), limit("own", FAIL, 5));
+        bind("a", "#");
+
+        publish("x", 2).result();
+        assertThat(publish("y", 1).error()).isInstanceOf(BrokerError.AddressFull.class);
+        publish("own", 5).result();
+    }
+
+    @Test
+    void shouldBoundTopicAccountsAndReuseAnEvictedOneThatIsStillHeld() {
+        start(limit("t.*", BLOCK, 5));
+        CapacityAccount held = account(TOPICS, "t.held");
+        bind("a", "#");
+        client.does(() -> {
+            for (int i = 0; i < TopicAccountRegistry.MAX_ACCOUNTS; i++) {
+                client.client.publish(message(TOPICS, "t." + i, ""), null);
+            }
+        });
+        assertThat(account(TOPICS, "t.more").name()).isEqualTo("t.*");
+
+        purge("a");
+
+        assertThat(account(TOPICS, "t.more").name()).isEqualTo("t.more");
+        assertThat(account(TOPICS, "t.held")).isSameAs(held);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"amq.topic, audit, true", "amq.topic, amq.topic, false", "events, events, true", "events, events, false"})
+    void shouldRebuildAccountsInRecovery(String exchange, String match, boolean crash) {
+        start(limit(match, DROP, 10));
+        client.<Void>asks(reply -> client.client.declareExchange(
+                new BrokerSession.ExchangeSpec("events", "topic", true, false, false, Map.of()), reply)).result();
+        bind("a", exchange, "#", Map.of());
+        bind("b", exchange, "#", Map.of());
+        Message scheduled = persistent(exchange, "audit", "scheduled");
+        scheduled.notBefore(client.loop.currentTimeMillis() + 60_000);
+        client.publishesConfirmed(scheduled).result();
+        for (int i = 0; i < 9; i++) {
+            client.publishesConfirmed(persistent(exchange, "audit", "x".repeat(i * 4_000))).result();
+        }
+        client.settles(client.gets("a"), Outcome.ACCEPTED).result();
+        long bytes = account(exchange, "audit").usedBytes();
+
+        use(crash ? broker.crashAndReopen() : broker.stopAndReopen());
+
+        client.publishesConfirmed(persistent(exchange, "audit", "dropped")).result();
+        assertThat(client.depth("b")).isEqualTo(9);
+        assertThat(account(exchange, "audit").usedBytes()).isEqualTo(bytes);
+        client.settles(client.gets("b"), Outcome.ACCEPTED).result();
+        assertThat(account(exchange, "audit").usedMessages()).isEqualTo(9);
+        purge("a");
+        purge("b");
+        assertThat(account(exchange, "audit").usedBytes()).isZero();
+    }
+
+    @Test
+    void shouldMatchJmsPrefixesByRoutingType() {
+        AddressSettings settings = new AddressSettings(List.of(
+                limit("#", BLOCK, 1), limit("jms.queue.#", BLOCK, 2), limit("a", BLOCK, 3),
+                limit("jms.queue.b", BLOCK, 4), limit("jms.topic.c", BLOCK, 5)));
+
+        assertThat(List.of("a", "b", "jms.queue.b", "c")).map(name -> settings.limitsOf(name).maxMessages())
+                .containsExactly(3L, 4L, 4L, 2L);
+        assertThat(List.of("a", "b", "c")).map(name -> settings.exchangeLimitsOf(name).maxMessages())
+                .containsExactly(3L, 1L, 5L);
+    }
+
+    /** Publishes a message and fails its deliveries until the queue removes it. */
+    private int deliveryAttempts(String queue) {
+        client.publishesConfirmed(persistent("", queue, "poison")).result();
+        int attempts = 0;
+        while (client.depth(queue) > 0 && attempts < 10) {
+            client.settles(client.gets(queue), Outcome.REQUEUED).result();
+            attempts++;
+        }
+        return attempts;
+    }
+
+    @Test
+    void shouldApplyDeadLetterSettingsToDeclaredQueuesAndAfterAReload() {
+        start(deadLetters(2, "first"));
+        client.declaresDurable("q", Map.of());
+        client.declaresDurable("own", Map.of("x-delivery-limit", 4, "x-dead-letter-exchange", "amq.fanout"));
+        assertThat(deliveryAttempts("q")).isEqualTo(2);
+        assertThat(deliveryAttempts("own")).isEqualTo(5);
+
+        reload(deadLetters(3, "second"));
+        assertThat(deliveryAttempts("q")).isEqualTo(3);
+        reload();
+        assertThat(deliveryAttempts("q")).isEqualTo(10);
+
+        assertThat(List.of("first", "second")).map(client::depth).containsExactly(1L, 1L);
+    }
+
+    @Test
+    void shouldApplyDeadLetterSettingsToRecoveredQueues() {
+        start();
+        client.declaresDurable("q", Map.of());
+
+        use(broker.stopAndReopen(setup(deadLetters(2, "DLQ"))));
+
+        assertThat(deliveryAttempts("q")).isEqualTo(2);
+        assertThat(client.depth("DLQ")).isOne();
+    }
+}
