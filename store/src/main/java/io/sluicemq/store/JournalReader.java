@@ -124,7 +124,8 @@ final class JournalReader implements JournalWorkerScheduler.Step {
         }
         int prefix = Math.min(length, window.capacity());
         int offset = load(segment, position, prefix);
-        if (prefix == length && !JournalRecordFormat.isValid(window, offset, length, position, journal.journalId(), crc)) {
+        if (prefix == length
+                && !JournalRecordFormat.isValid(window, offset, length, position, journal.journalId(), crc)) {
             throw corrupt(segment, position);
         }
         ByteBuffer payload =

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.capacity;
 
+import static io.sluicemq.api.AddressOperations.TOPIC_EXCHANGE;
+
 import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import java.util.ArrayList;
@@ -106,9 +108,6 @@ public final class AddressSettings {
     /** Clears an inherited dead-letter or expiry address. */
     public static final String NO_ADDRESS = "";
 
-    /** The exchange whose routing keys are the topics. */
-    public static final String TOPIC_EXCHANGE = "amq.topic";
-
     /** Queues are anycast addresses; topics and exchanges are multicast addresses. */
     private enum RoutingType {
         ANYCAST("jms.queue."),
@@ -190,7 +189,8 @@ public final class AddressSettings {
             }
             for (RoutingType type : RoutingType.values()) {
                 if (rule.match().startsWith(type.prefix)) {
-                    bySpecificity.add(new Entry(AddressPattern.of(rule.match().substring(type.prefix.length())), type, rule));
+                    String name = rule.match().substring(type.prefix.length());
+                    bySpecificity.add(new Entry(AddressPattern.of(name), type, rule));
                 }
             }
         }
@@ -229,7 +229,7 @@ public final class AddressSettings {
         return limited ? limits : AddressLimits.UNLIMITED;
     }
 
-    /** Returns the limits of a topic's account. A limit on {@link #TOPIC_EXCHANGE} overrides a leading wildcard. */
+    /** Returns the limits of a topic's account. A limit on {@code amq.topic} overrides a leading wildcard. */
     AddressLimits topicLimitsOf(String topic) {
         List<Entry> matching = matching(topic, RoutingType.MULTICAST);
         AddressLimits limits = merge(matching);

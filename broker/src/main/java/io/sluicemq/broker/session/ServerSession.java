@@ -1,5 +1,6 @@
 package io.sluicemq.broker.session;
 
+import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
@@ -19,6 +20,7 @@ import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
+import io.sluicemq.broker.address.SessionAddressOperations;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.confirm.CompletionParticipant;
@@ -362,6 +364,11 @@ public final class ServerSession
     }
 
     @Override
+    public AddressOperations addresses() {
+        return new SessionAddressOperations(this, host);
+    }
+
+    @Override
     public void describeQueue(String name, Callback<QueueSpec> callback) {
         context.loop.assertCurrent();
         QueueProxy proxy = host.table().queue(name);
@@ -464,7 +471,8 @@ public final class ServerSession
         if (producer != null) {
             producer.onRouted(reached);
         }
-        publisher.publish(message, route, host.multicastAccount(message.exchange(), message.routingKey()), completion, producer);
+        publisher.publish(message, route, host.multicastAccount(message.exchange(), message.routingKey()), completion,
+                producer);
         return reached;
     }
 

@@ -114,7 +114,8 @@ public final class LocalTransaction implements Transaction {
             bufferedLargeBytes += MemoryBudget.largePart(message.sizeBytes());
             here.memory.charge(message.sizeBytes());
             publishes.add(new PendingPublish(
-                    message, session.lastRoute(), session.host().multicastAccount(message.exchange(), message.routingKey())));
+                    message, session.lastRoute(),
+                    session.host().multicastAccount(message.exchange(), message.routingKey())));
         }
         return found;
     }

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.vhost;
 
+import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.MessageFilter;
@@ -188,7 +189,7 @@ public final class VirtualHost implements RoutingView {
     @Override
     public CapacityAccount multicastAccount(String exchange, String routingKey) {
         CapacityAccount topic =
-                exchange.equals(AddressSettings.TOPIC_EXCHANGE) ? topicAccounts.accountOf(routingKey) : null;
+                exchange.equals(AddressOperations.TOPIC_EXCHANGE) ? topicAccounts.accountOf(routingKey) : null;
         return topic != null ? topic : exchangeAccount(exchange);
     }
 
@@ -216,7 +217,7 @@ public final class VirtualHost implements RoutingView {
         Set<String> names = new HashSet<>();
         if (address.kind() == CapacityAccount.Kind.TOPIC) {
             TargetQueueSet<QueueProxy> targets = new TargetQueueSet<>();
-            routes.route(routes.exchange(AddressSettings.TOPIC_EXCHANGE), address.name(), Map::of, targets);
+            routes.route(routes.exchange(AddressOperations.TOPIC_EXCHANGE), address.name(), Map::of, targets);
             for (int i = 0; i < targets.size(); i++) {
                 names.add(targets.get(i).queue().name());
             }

@@ -9,6 +9,7 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static io.sluicemq.broker.engine.TestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Delivery.Outcome;
@@ -35,7 +36,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Topic accounts, their recovery, and the address settings of queues. */
 class AddressModelTest {
 
-    private static final String TOPICS = AddressSettings.TOPIC_EXCHANGE;
+    private static final String TOPICS = AddressOperations.TOPIC_EXCHANGE;
 
     private JournaledTestBroker broker;
     private TestClient client;
@@ -192,7 +193,8 @@ class AddressModelTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"amq.topic, audit, true", "amq.topic, amq.topic, false", "events, events, true", "events, events, false"})
+    @CsvSource({"amq.topic, audit, true", "amq.topic, amq.topic, false",
+            "events, events, true", "events, events, false"})
     void shouldRebuildAccountsInRecovery(String exchange, String match, boolean crash) {
         start(limit(match, DROP, 10));
         client.<Void>asks(reply -> client.client.declareExchange(

@@ -1,5 +1,6 @@
 package io.sluicemq.management.http;
 
+import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.ConnectionDetails;
 import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.admin.AddressView;
@@ -283,7 +284,7 @@ final class FlowMapHttpRoutes {
         return switch (address.kind()) {
             case "queue" -> queues.contains(node);
             case "exchange" -> exchanges.contains(node);
-            case "topic" -> exchanges.contains(new NodeId(address.virtualHost(), "amq.topic"));
+            case "topic" -> exchanges.contains(new NodeId(address.virtualHost(), AddressOperations.TOPIC_EXCHANGE));
             default -> true; // a virtual host limit affects every node
         };
     }

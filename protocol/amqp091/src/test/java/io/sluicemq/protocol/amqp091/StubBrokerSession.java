@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp091;
 
+import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BlockedReason;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
@@ -153,6 +154,11 @@ final class StubBrokerSession implements Broker, BrokerSession {
     @Override
     public void describeExchange(String name, Callback<ExchangeSpec> reply) {
         throw unexpectedCall();
+    }
+
+    @Override
+    public AddressOperations addresses() {
+        throw new AssertionError("AMQP 0-9-1 clients declare their own topology");
     }
 
     @Override

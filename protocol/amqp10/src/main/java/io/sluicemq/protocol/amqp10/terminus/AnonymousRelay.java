@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
+import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.ConsumerOperations.ReplyAddress;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
@@ -59,7 +60,7 @@ public final class AnonymousRelay implements ResolvedTarget {
             return null;
         }
         boolean outdated = destination != null
-                && destination.exchange().equals(LinkAddress.TOPIC_EXCHANGE)
+                && destination.exchange().equals(AddressOperations.TOPIC_EXCHANGE)
                 && destinations.exchangeExists(destination.routingKey());
         return outdated ? null : destination;
     }

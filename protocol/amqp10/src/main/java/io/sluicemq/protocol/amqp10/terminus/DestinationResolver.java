@@ -1,42 +1,49 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
+import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.ConsumerOperations.ReplyAddress;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.PublishDestination.UnroutableOutcome;
-import java.util.Map;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 
 /** Resolves addresses against the current topology, without caching, and auto-creates queues where allowed. */
 @LoopOwned
 final class DestinationResolver {
 
-    /** Queues with this prefix are never auto-created. */
-    private static final String RESERVED_PREFIX = "amq.";
-
     private final BrokerSession client;
     private final boolean autoCreateQueues;
-    private final QueueAutoCreator queueCreator;
-    private final QualifiedQueueResolver qualifiedQueues;
+    private final AddressOperations addresses;
 
-    DestinationResolver(BrokerSession client, boolean autoCreateQueues, QueueAutoCreator queueCreator) {
+    DestinationResolver(BrokerSession client, boolean autoCreateQueues) {
         this.client = client;
         this.autoCreateQueues = autoCreateQueues;
-        this.queueCreator = queueCreator;
-        this.qualifiedQueues = new QualifiedQueueResolver(client, this);
+        this.addresses = client.addresses();
     }
 
-    QualifiedQueueResolver qualifiedQueues() {
-        return qualifiedQueues;
+    /** Returns null unless the address is a fully qualified queue name. */
+    QualifiedQueueName qualifiedName(LinkAddress address) {
+        return QualifiedQueueName.parse(address, name -> addresses.queueExists(name) || exchangeExists(name));
+    }
+
+    /** Checks that a multicast name's queue belongs to its address, auto-creating it where allowed. */
+    void ensureBound(QualifiedQueueName name, TerminusCallback<Void> callback) {
+        if (name.multicast()) {
+            addresses.findTopicQueue(
+                    name.address(), name.queue(), autoCreateQueues,
+                    BrokerCallbackAdapter.chain(callback, callback::onSuccess));
+        } else {
+            callback.onSuccess(null);
+        }
     }
 
     void resolve(String address, DestinationKind kind, TerminusCallback<PublishDestination> callback) {
         LinkAddress parsed = LinkAddress.parse(address, kind);
-        QualifiedQueueResolver.QualifiedName qualified = qualifiedQueues.parse(parsed);
+        QualifiedQueueName qualified = qualifiedName(parsed);
         if (qualified != null) {
             if (!failIfDenied("", qualified.queue(), callback)) {
-                qualifiedQueues.ensureBound(qualified, TerminusCallback.chain(
+                ensureBound(qualified, TerminusCallback.chain(
                         callback, bound -> queue(qualified.queue(), !qualified.multicast(), callback)));
             }
             return;
@@ -57,13 +64,7 @@ final class DestinationResolver {
 
     /** Returns whether the name belongs to an exchange and not also to a queue. */
     boolean isExchangeOnly(String name) {
-        return exchangeExists(name) && !queueExists(name);
-    }
-
-    boolean queueExists(String name) {
-        boolean[] queue = new boolean[1];
-        client.describeQueue(name, new BrokerCallbackAdapter<>(spec -> queue[0] = true, error -> {}));
-        return queue[0];
+        return exchangeExists(name) && !addresses.queueExists(name);
     }
 
     boolean exchangeExists(String exchange) {
@@ -87,27 +88,27 @@ final class DestinationResolver {
         client.describeQueue(name, new BrokerCallbackAdapter<>(
                 spec -> callback.onSuccess(PublishDestination.queue(name)),
                 missing -> create(
-                        name, Map.of(), create, missing,
+                        name, create, missing,
                         TerminusCallback.chain(callback,
                                 created -> callback.onSuccess(PublishDestination.queue(name))))));
     }
 
     /** Auto-creates a queue if requested and allowed; otherwise fails with {@code missing}. */
-    void create(String name, Map<String, Object> extraArguments, boolean requested, BrokerError missing,
-            TerminusCallback<Void> callback) {
-        if (!requested || !autoCreateQueues || name.startsWith(RESERVED_PREFIX)) {
+    void create(String name, boolean requested, BrokerError missing, TerminusCallback<Void> callback) {
+        if (!requested || !autoCreateQueues) {
             callback.onFailure(Amqp10Error.of(missing));
             return;
         }
-        queueCreator.create(name, extraArguments, callback);
+        addresses.autoCreateQueue(name, BrokerCallbackAdapter.chain(callback, callback::onSuccess));
     }
 
     private void topic(LinkAddress.Topic topic, TerminusCallback<PublishDestination> callback) {
-        if (topic.exchangeOnly() || exchangeExists(topic.name())) {
+        AddressOperations.TopicRoute route = addresses.topic(topic.name());
+        if (topic.exchangeOnly() || route.routingKey() == null) {
             exchange(topic.name(), null, UnroutableOutcome.ACCEPTED, callback);
-        } else if (!failIfDenied(LinkAddress.TOPIC_EXCHANGE, topic.name(), callback)) {
+        } else if (!failIfDenied(route.exchange(), route.routingKey(), callback)) {
             callback.onSuccess(
-                    new PublishDestination(LinkAddress.TOPIC_EXCHANGE, topic.name(), UnroutableOutcome.ACCEPTED));
+                    new PublishDestination(route.exchange(), route.routingKey(), UnroutableOutcome.ACCEPTED));
         }
     }
 

@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
+import io.sluicemq.api.AddressOperations;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
@@ -21,8 +22,6 @@ import java.nio.charset.StandardCharsets;
  * <p>The parts of {@code /queues/} and {@code /exchanges/} are percent-encoded UTF-8.
  */
 sealed interface LinkAddress {
-
-    String TOPIC_EXCHANGE = "amq.topic";
 
     record Name(String name) implements LinkAddress {}
 
@@ -108,7 +107,7 @@ sealed interface LinkAddress {
             return new Queue(text.substring(11), false);
         }
         if (text.startsWith("/topic/")) {
-            return new Exchange(TOPIC_EXCHANGE, text.substring(7), false);
+            return new Exchange(AddressOperations.TOPIC_EXCHANGE, text.substring(7), false);
         }
         if (text.startsWith("/exchange/")) {
             String rest = text.substring(10);

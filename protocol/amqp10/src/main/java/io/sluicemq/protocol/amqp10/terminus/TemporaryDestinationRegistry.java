@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
+import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.TopologyOperations.ExchangeSpec;
@@ -54,7 +55,7 @@ final class TemporaryDestinationRegistry {
                             .onSuccess(register(new TemporaryDestination(name, true, lifetime, creator)))));
         } else {
             client.declareQueue(
-                    new QueueSpec("", false, true, false, QueueAutoCreator.WITH_PRIORITIES),
+                    new QueueSpec("", false, true, false, AddressOperations.WITH_PRIORITIES),
                     BrokerCallbackAdapter.chain(callback, status -> callback.onSuccess(
                             register(new TemporaryDestination(status.name(), false, lifetime, creator)))));
         }

@@ -32,10 +32,9 @@ public final class TerminusResolver {
     public TerminusResolver(BrokerSession client, String containerId, TerminusOptions options) {
         this.client = client;
         this.options = options;
-        QueueAutoCreator queueCreator = new QueueAutoCreator(client);
-        this.destinations = new DestinationResolver(client, options.autoCreateQueues(), queueCreator);
+        this.destinations = new DestinationResolver(client, options.autoCreateQueues());
         this.dynamicNodes = new TemporaryDestinationRegistry(client, options.names());
-        this.subscriptions = new TopicSubscriptionResolver(client, containerId, destinations);
+        this.subscriptions = new TopicSubscriptionResolver(client, containerId);
     }
 
     // ---- targets
@@ -127,12 +126,14 @@ public final class TerminusResolver {
             callback.onSuccess(link == null ? node : withLink(node, link));
         });
         LinkAddress parsed = LinkAddress.parse(address, kind);
-        QualifiedQueueResolver.QualifiedName qualified = destinations.qualifiedQueues().parse(parsed);
+        QualifiedQueueName qualified = destinations.qualifiedName(parsed);
         if (qualified != null) {
             // A topic subscriber requests the copy mode, which on a queue would mean browsing.
-            Source source = parsed instanceof LinkAddress.Topic ? requested.copy().setDistributionMode(MOVE) : requested;
-            destinations.qualifiedQueues().ensureBound(qualified, TerminusCallback.chain(callback,
-                    bound -> queue(linkName, source, kind, qualified.queue(), !qualified.multicast(), filters, linked)));
+            Source source =
+                    parsed instanceof LinkAddress.Topic ? requested.copy().setDistributionMode(MOVE) : requested;
+            destinations.ensureBound(qualified, TerminusCallback.chain(callback,
+                    bound -> queue(linkName, source, kind, qualified.queue(), !qualified.multicast(), filters,
+                            linked)));
             return;
         }
         switch (parsed) {
@@ -160,7 +161,7 @@ public final class TerminusResolver {
                 callback.onFailure(Amqp10Error.of(error));
                 return;
             }
-            destinations.create(name, Map.of(), create, error, TerminusCallback.chain(callback, result -> found.run()));
+            destinations.create(name, create, error, TerminusCallback.chain(callback, result -> found.run()));
         }));
     }
 

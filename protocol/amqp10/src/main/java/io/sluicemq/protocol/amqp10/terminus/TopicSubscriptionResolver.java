@@ -1,8 +1,9 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
+import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.SubscriptionInfo;
 import io.sluicemq.api.TopologyOperations;
-import io.sluicemq.api.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
@@ -41,7 +42,7 @@ final class TopicSubscriptionResolver {
 
     private final TopologyOperations client;
     private final String container;
-    private final DestinationResolver destinations;
+    private final AddressOperations addresses;
     private final Map<String, PrivateSubscription> privateByLink = new HashMap<>();
 
     /** @param holder the owning link's attach response, whose identity distinguishes it from earlier links */
@@ -55,22 +56,23 @@ final class TopicSubscriptionResolver {
             Binding binding,
             boolean global) {}
 
-    TopicSubscriptionResolver(TopologyOperations client, String container, DestinationResolver destinations) {
+    TopicSubscriptionResolver(TopologyOperations client, String container) {
         this.client = client;
         this.container = container;
-        this.destinations = destinations;
+        this.addresses = client.addresses();
     }
 
     /** Subscribes to the exchange named after the topic, or otherwise to that key of {@code amq.topic}. */
     void toTopic(
             String linkName, Source requested, DestinationKind kind, LinkAddress.Topic topic, SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
-        if (topic.exchangeOnly() || destinations.exchangeExists(topic.name())) {
+        AddressOperations.TopicRoute route = addresses.topic(topic.name());
+        if (topic.exchangeOnly() || route.routingKey() == null) {
             toExchange(linkName, requested, kind, new LinkAddress.Exchange(topic.name(), null, false), filters,
                     callback);
         } else {
             open(request(linkName, requested, kind, topic.name(), null, filters, false,
-                    new Binding(LinkAddress.TOPIC_EXCHANGE, topic.name())), callback);
+                    new Binding(route.exchange(), route.bindingKey())), callback);
         }
     }
 
@@ -88,13 +90,10 @@ final class TopicSubscriptionResolver {
                         "the binding key is longer than " + PublishDestination.MAX_KEY_BYTES + " bytes"));
                 return;
             }
-            Binding binding = new Binding(exchange.name(), key == null ? keyForAll(exchange) : key);
+            Binding binding =
+                    new Binding(exchange.name(), key == null ? addresses.topic(exchange.name()).bindingKey() : key);
             open(request(linkName, requested, kind, exchange.name(), key, filters, keyApplied, binding), callback);
         }));
-    }
-
-    static String keyForAll(ExchangeSpec exchange) {
-        return exchange.type().equals("topic") ? "#" : "";
     }
 
     private Request request(
@@ -181,47 +180,13 @@ final class TopicSubscriptionResolver {
     /** Resumes the subscription if its definition is unchanged; otherwise replaces it with an empty one. */
     private void openNamed(Request request, QueueSpec requested, QueueLifetime lifetime,
             TerminusCallback<ResolvedSource> callback) {
-        client.describeQueue(requested.name(), new BrokerCallbackAdapter<>(
-                found -> {
-                    SubscriptionInfo info = SubscriptionInfo.of(found.arguments());
-                    if (info.topic() == null) {
-                        callback.onFailure(new Amqp10Error(
-                                AmqpError.PRECONDITION_FAILED, "queue '" + found.name() + "' is not a subscription"));
-                    } else if (info.shared() != request.info.shared()) {
-                        callback.onFailure(new Amqp10Error(
-                                AmqpError.NOT_ALLOWED,
-                                "a subscription with this name exists and is " + (info.shared() ? "" : "not ")
-                                        + "shared"));
-                    } else if (info.equals(request.info)) {
-                        declareNamed(request, found, lifetime, callback);
-                    } else {
-                        replace(request, requested, lifetime, callback);
-                    }
-                },
-                missing -> declareNamed(request, requested, lifetime, callback)));
-    }
-
-    private void replace(Request request, QueueSpec requested, QueueLifetime lifetime,
-            TerminusCallback<ResolvedSource> callback) {
-        client.deleteQueue(requested.name(), true, false, new BrokerCallbackAdapter<>(
-                count -> declareNamed(request, requested, lifetime, callback),
-                error -> {
-                    if (error instanceof BrokerError.NotFound) {
-                        declareNamed(request, requested, lifetime, callback);
-                    } else if (error instanceof BrokerError.InUse) {
-                        callback.onFailure(new Amqp10Error(
-                                AmqpError.RESOURCE_LOCKED,
-                                "the subscription is in use with another topic, selector or no-local"));
-                    } else {
-                        callback.onFailure(Amqp10Error.of(error));
-                    }
-                }));
-    }
-
-    private void declareNamed(Request request, QueueSpec queue, QueueLifetime lifetime,
-            TerminusCallback<ResolvedSource> callback) {
-        declare(request, queue, callback,
-                name -> callback.onSuccess(node(request, name, lifetime, expirySeconds(queue))));
+        Binding binding = request.binding;
+        addresses.openSubscription(requested, binding.exchange, binding.key, new BrokerCallbackAdapter<>(
+                queue -> callback.onSuccess(node(request, queue.name(), lifetime, expirySeconds(queue))),
+                error -> callback.onFailure(error instanceof BrokerError.InUse
+                        ? new Amqp10Error(AmqpError.RESOURCE_LOCKED,
+                                "the subscription is in use with another topic, selector or no-local")
+                        : Amqp10Error.of(error))));
     }
 
     /**

@@ -8,7 +8,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Addresses of the form {@code address::queue}. */
-class QualifiedQueueResolverTest {
+class QualifiedQueueNameTest {
 
     private final TerminusTestClient.BrokerFixture broker = new TerminusTestClient.BrokerFixture();
     private final TerminusTestClient peer = broker.connect(0, "c");

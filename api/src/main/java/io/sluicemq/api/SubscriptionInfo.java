@@ -1,9 +1,9 @@
-package io.sluicemq.protocol.amqp10.terminus;
+package io.sluicemq.api;
 
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A subscription's definition. It is stored in the queue arguments, so it shares the queue's lifetime:
@@ -12,13 +12,15 @@ import java.util.Objects;
  * x-topic      the topic, or the exchange
  * x-key        the binding key, if one was requested
  * x-filter     a selector, as text
- * x-no-local   the container whose messages are excluded
- * x-shared     true, if several links may share it
+ * x-no-local   the client ID whose messages are excluded
+ * x-shared     true, if several consumers may share it
  * </pre>
  *
  * <p>{@code key}, {@code selector} and {@code noLocal} are null if not set.
  */
-record SubscriptionInfo(String topic, String key, String selector, String noLocal, boolean shared) {
+public record SubscriptionInfo(
+        @Nullable String topic, @Nullable String key, @Nullable String selector, @Nullable String noLocal,
+        boolean shared) {
 
     private static final String TOPIC = QueueSpec.SUBSCRIPTION_TOPIC;
     private static final String KEY = QueueSpec.SUBSCRIPTION_KEY;
@@ -27,19 +29,21 @@ record SubscriptionInfo(String topic, String key, String selector, String noLoca
     private static final String SHARED = "x-shared";
 
     /** Reads the queue arguments. The topic is null if the queue is not a subscription. */
-    static SubscriptionInfo of(Map<String, Object> arguments) {
+    public static SubscriptionInfo of(Map<String, @Nullable Object> arguments) {
         return new SubscriptionInfo(
                 text(arguments, TOPIC), text(arguments, KEY), text(arguments, FILTER), text(arguments, NO_LOCAL),
                 Boolean.TRUE.equals(arguments.get(SHARED)));
     }
 
-    private static String text(Map<String, Object> arguments, String name) {
-        return Objects.toString(arguments.get(name), null);
+    private static @Nullable String text(Map<String, @Nullable Object> arguments, String name) {
+        Object value = arguments.get(name);
+        return value == null ? null : value.toString();
     }
 
-    Map<String, Object> arguments() {
-        Map<String, Object> arguments = new HashMap<>(QueueAutoCreator.WITH_PRIORITIES);
-        arguments.put(TOPIC, topic);
+    /** Returns the queue arguments in a new, mutable map. */
+    public Map<String, Object> arguments() {
+        Map<String, Object> arguments = new HashMap<>(AddressOperations.WITH_PRIORITIES);
+        put(arguments, TOPIC, topic);
         put(arguments, KEY, key);
         put(arguments, FILTER, selector);
         put(arguments, NO_LOCAL, noLocal);
@@ -47,7 +51,7 @@ record SubscriptionInfo(String topic, String key, String selector, String noLoca
         return arguments;
     }
 
-    private static void put(Map<String, Object> arguments, String name, Object value) {
+    private static void put(Map<String, Object> arguments, String name, @Nullable Object value) {
         if (value != null) {
             arguments.put(name, value);
         }

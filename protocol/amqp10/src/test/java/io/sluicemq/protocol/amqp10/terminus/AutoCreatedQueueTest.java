@@ -12,7 +12,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** The settings of auto-created and subscription queues. */
-class QueueAutoCreatorTest {
+class AutoCreatedQueueTest {
 
     private final BrokerFixture lab = new BrokerFixture(new AddressSettings(List.of(
             rule("#", 3, "DLQ", null),

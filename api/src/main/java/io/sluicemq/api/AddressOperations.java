@@ -1,0 +1,54 @@
+package io.sluicemq.api;
+
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.base.LoopOwned;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Topics, subscriptions and auto-created queues, for protocols whose clients do not declare exchanges and bindings.
+ * Each operation runs with the permissions of its {@link BrokerSession}, on that session's event loop.
+ */
+@LoopOwned
+public interface AddressOperations {
+
+    /** The exchange whose routing keys are the topics. */
+    String TOPIC_EXCHANGE = "amq.topic";
+
+    /** The arguments of queues that no client declares: they support the JMS priorities 0 to 9. */
+    Map<String, Object> WITH_PRIORITIES = Map.of("x-max-priority", 9);
+
+    /**
+     * How a topic maps to an exchange.
+     *
+     * @param routingKey the key of all its messages, or null if the topic is a whole exchange
+     * @param bindingKey the key with which a subscription binds by default
+     */
+    record TopicRoute(String exchange, @Nullable String routingKey, String bindingKey) {}
+
+    /** Maps a topic to the exchange with that name or, if there is none, to a key of {@link #TOPIC_EXCHANGE}. */
+    TopicRoute topic(String name);
+
+    /** Returns whether the queue exists, even if another connection has locked it. */
+    boolean queueExists(String name);
+
+    /** Creates a durable queue unless it exists. Fails with {@link BrokerError.NotFound} for a reserved name. */
+    void autoCreateQueue(String name, Callback<@Nullable Void> callback);
+
+    /**
+     * Checks that a queue subscribes to a topic; fails with {@link BrokerError.NotFound} otherwise.
+     *
+     * @param autoCreate whether to create a missing queue as a durable subscription
+     */
+    void findTopicQueue(String topic, String queue, boolean autoCreate, Callback<@Nullable Void> callback);
+
+    /**
+     * Creates or resumes a named subscription and returns its queue. A subscription with a different
+     * {@link SubscriptionInfo} is replaced by an empty one (Jakarta Messaging 3.1, §8.3.3).
+     *
+     * <p>Fails with {@link BrokerError.InUse} if the subscription to replace has consumers, with
+     * {@link BrokerError.NotAllowed} if only one of the two is shared, and with {@link BrokerError.Inequivalent} if the
+     * name belongs to an ordinary queue.
+     */
+    void openSubscription(QueueSpec queue, String exchange, String bindingKey, Callback<QueueSpec> callback);
+}

@@ -1,0 +1,132 @@
+package io.sluicemq.broker.address;
+
+import io.sluicemq.api.AddressOperations;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.SubscriptionInfo;
+import io.sluicemq.api.TopologyOperations;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.ExchangeType;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/** Changes the topology only through its session, which authorizes each step. */
+@LoopOwned
+public final class SessionAddressOperations implements AddressOperations {
+
+    /** Queues with this prefix are never auto-created. */
+    private static final String RESERVED_PREFIX = "amq.";
+
+    private record Continuation<T>(Consumer<T> then, Consumer<BrokerError> otherwise) implements Callback<T> {
+
+        @Override
+        public void onSuccess(T result) {
+            then.accept(result);
+        }
+
+        @Override
+        public void onFailure(BrokerError error) {
+            otherwise.accept(error);
+        }
+    }
+
+    private final TopologyOperations session;
+    private final VirtualHost host;
+
+    public SessionAddressOperations(TopologyOperations session, VirtualHost host) {
+        this.session = session;
+        this.host = host;
+    }
+
+    @Override
+    public TopicRoute topic(String name) {
+        Exchange<QueueProxy> exchange = host.table().exchange(name);
+        return exchange == null
+                ? new TopicRoute(TOPIC_EXCHANGE, name, name)
+                : new TopicRoute(name, null, exchange.spec().type() == ExchangeType.TOPIC ? "#" : "");
+    }
+
+    @Override
+    public boolean queueExists(String name) {
+        return host.table().queue(name) != null;
+    }
+
+    @Override
+    public void autoCreateQueue(String name, Callback<Void> callback) {
+        autoCreate(name, WITH_PRIORITIES, callback);
+    }
+
+    private void autoCreate(String name, Map<String, Object> given, Callback<Void> callback) {
+        if (name.startsWith(RESERVED_PREFIX)) {
+            callback.onFailure(host.noQueue(name));
+            return;
+        }
+        Map<String, Object> arguments = new HashMap<>(given);
+        arguments.put(QueueSpec.AUTO_CREATED, true);
+        session.declareQueue(new QueueSpec(name, true, false, false, arguments), new Continuation<>(
+                status -> callback.onSuccess(null),
+                error -> {
+                    // Another client created the queue first, with different settings.
+                    if (error instanceof BrokerError.Inequivalent || error instanceof BrokerError.Locked) {
+                        callback.onSuccess(null);
+                    } else {
+                        callback.onFailure(error);
+                    }
+                }));
+    }
+
+    @Override
+    public void findTopicQueue(String topic, String queue, boolean autoCreate, Callback<Void> callback) {
+        TopicRoute route = topic(topic);
+        QueueProxy found = host.table().queue(queue);
+        if (found == null && autoCreate) {
+            // The client chose the name, so creation is a separate step that needs the configure permission.
+            autoCreate(queue, new SubscriptionInfo(topic, null, null, null, false).arguments(),
+                    new Continuation<>(created -> findTopicQueue(topic, queue, false, callback), callback::onFailure));
+        } else if (found != null && host.table().hasBinding(route.exchange(), queue, route.routingKey())) {
+            callback.onSuccess(null);
+        } else if (found != null && topic.equals(SubscriptionInfo.of(found.queue().spec().arguments()).topic())) {
+            session.declareBoundQueue(found.queue().spec(), route.exchange(), route.bindingKey(),
+                    new Continuation<>(status -> callback.onSuccess(null), callback::onFailure));
+        } else {
+            callback.onFailure(host.noQueue(topic + "::" + queue));
+        }
+    }
+
+    @Override
+    public void openSubscription(QueueSpec queue, String exchange, String bindingKey, Callback<QueueSpec> callback) {
+        Consumer<QueueSpec> declare = spec -> session.declareBoundQueue(
+                spec, exchange, bindingKey,
+                new Continuation<>(status -> callback.onSuccess(spec), callback::onFailure));
+        QueueProxy found = host.table().queue(queue.name());
+        if (found == null) {
+            declare.accept(queue);
+            return;
+        }
+        SubscriptionInfo current = SubscriptionInfo.of(found.queue().spec().arguments());
+        SubscriptionInfo requested = SubscriptionInfo.of(queue.arguments());
+        if (current.topic() == null) {
+            callback.onFailure(new BrokerError.Inequivalent(
+                    BrokerError.Kind.QUEUE, queue.name(), host.name(), "type", "subscription", "ordinary queue"));
+        } else if (current.shared() != requested.shared()) {
+            callback.onFailure(new BrokerError.NotAllowed(BrokerError.Kind.QUEUE, queue.name(), host.name(),
+                    "a subscription with this name exists and is " + (current.shared() ? "shared" : "not shared")));
+        } else if (current.equals(requested)) {
+            // The queue may be about to be deleted, and the topic may now map to a different exchange.
+            declare.accept(found.queue().spec());
+        } else {
+            session.deleteQueue(queue.name(), true, false, new Continuation<>(count -> declare.accept(queue), error -> {
+                if (error instanceof BrokerError.NotFound) {
+                    declare.accept(queue);
+                } else {
+                    callback.onFailure(error);
+                }
+            }));
+        }
+    }
+}

@@ -1,0 +1,2 @@
+/** Topics, subscriptions and auto-created queues, built from exchanges, queues and bindings. */
+package io.sluicemq.broker.address;
