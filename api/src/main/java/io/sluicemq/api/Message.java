@@ -36,6 +36,7 @@ public sealed class Message {
     private final @Nullable Object publisher;
     private final List<DeadLetterEvent> deaths;
     private List<String> hiddenKeys = List.of();
+    private List<String> path = List.of();
     /** Counts the queues that hold the message; null unless it was routed to several. */
     private @Nullable RefCount refCount;
     private @Nullable MessageCapacityCharge charge;
@@ -108,6 +109,19 @@ public sealed class Message {
         return new Message(
                 format, exchange, routingKey, extraKeys, header, body, durable, priority(), NO_TTL, null, deaths)
                 .group(group);
+    }
+
+    /** Returns a copy that has arrived from another broker with this {@link #path} and dead-letter history. */
+    public Message forwarded(List<String> nodes, List<DeadLetterEvent> history) {
+        Message copy = new Message(
+                format, exchange, routingKey, extraKeys, header, body, durable, priority(), ttlMillis, null, history);
+        copy.path = nodes;
+        return copy.group(group).notBefore(notBeforeMillis);
+    }
+
+    /** Returns the IDs of the nodes that the message has left, oldest first; empty if it was published here. */
+    public List<String> path() {
+        return path;
     }
 
     public Message notBefore(long millis) {

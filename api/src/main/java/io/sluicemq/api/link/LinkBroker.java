@@ -1,0 +1,25 @@
+package io.sluicemq.api.link;
+
+import io.sluicemq.api.Broker;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
+import io.sluicemq.base.Loop;
+import java.util.List;
+import java.util.function.Predicate;
+
+/** A broker that supports bridges and federations. May be called from any event loop. */
+public interface LinkBroker extends Broker {
+
+    /** Returns the link operations of one of this broker's sessions. Call on the session's event loop. */
+    LinkOperations links(BrokerSession session);
+
+    /** Returns the persistent ID of the broker's data directory; a random one if there is no such directory. */
+    String brokerId();
+
+    /**
+     * Lists the in-doubt messages of all links, including links that are no longer configured.
+     *
+     * @param release selects the entries whose messages are then requeued as redelivered; called on any event loop
+     */
+    void inDoubt(Loop loop, Predicate<InDoubtMessages> release, Callback<List<InDoubtMessages>> callback);
+}

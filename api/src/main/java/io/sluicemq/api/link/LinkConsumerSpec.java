@@ -1,0 +1,27 @@
+package io.sluicemq.api.link;
+
+import io.sluicemq.api.MessageFilter;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A consumer that forwards a queue's messages to another broker. It ranks below all local consumers and is exempt from
+ * exclusivity, the slow-consumer policy and delivery limits. Its deliveries are never pre-settled.
+ *
+ * @param link identifies the bridge or federation on this broker, across restarts
+ * @param via the nodes that the demand came through, including the peer; empty to forward without demand
+ * @param mayReturn whether the peer has a consumer for every message that passes the filter. If so, it also receives
+ *     the messages that nothing else here can take, regardless of their path.
+ * @param maxMessageBytes the limit on header plus body; a larger message is treated as rejected
+ * @param numbered whether journaled messages are forwarded exactly once; see {@link LinkConsumerHandle#resolve}
+ */
+public record LinkConsumerSpec(
+        String queue,
+        String link,
+        String peerNode,
+        List<String> via,
+        int maxHops,
+        boolean mayReturn,
+        @Nullable MessageFilter filter,
+        long maxMessageBytes,
+        boolean numbered) {}

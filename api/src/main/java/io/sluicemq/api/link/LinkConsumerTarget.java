@@ -1,0 +1,10 @@
+package io.sluicemq.api.link;
+
+import io.sluicemq.api.ConsumerTarget;
+
+/** Receives a link consumer's deliveries, each of which is a {@link LinkDelivery}. */
+public interface LinkConsumerTarget extends ConsumerTarget {
+
+    /** A message exceeded {@link LinkConsumerSpec#maxMessageBytes} and was dead-lettered, or else kept and skipped. */
+    void onMessageTooLarge(long bytes, boolean deadLettered);
+}

@@ -1,0 +1,46 @@
+package io.sluicemq.api.link;
+
+import io.sluicemq.api.Callback;
+import io.sluicemq.base.LoopOwned;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The operations that bridges and federations need in addition to those of a client. They run with the permissions of
+ * their session, on its event loop, and everything that they open ends with that session.
+ */
+@LoopOwned
+public interface LinkOperations {
+
+    /** Returns the node ID: the broker's persistent ID, a colon and the virtual host name. */
+    String nodeId();
+
+    /** Reports the demand of present and future queues, except exclusive, temporary and subscription queues. */
+    Watch watch(QueueWatchSpec spec, QueueListener listener);
+
+    /** Adds a link consumer. It replaces the queue's previous consumer for the same link, which is cancelled. */
+    void subscribe(LinkConsumerSpec spec, LinkConsumerTarget target, Callback<LinkConsumerHandle> callback);
+
+    /**
+     * Opens the receiving end of a stream. A previous receiver is stopped, and the callback runs once its writes are
+     * durable. Fails with {@code LimitReached} if the user has too many streams.
+     *
+     * @param stream the sender's {@link LinkConsumerHandle#streamId}; null if it does not number its messages
+     * @param queue the target queue; null to route each message by its exchange and routing key
+     * @param onReplaced runs if a later receiver takes over the stream
+     */
+    void receive(
+            @Nullable String stream, @Nullable String queue, Runnable onReplaced, Callback<InboundStream> callback);
+
+    /** Receives the events of a watch. It is never called from within a call to the session. */
+    interface QueueListener {
+        /** Reports a new queue or a change, at most once per iteration of the queue's event loop. */
+        void onDemand(String queue, QueueDemand demand);
+
+        void onRemoved(String queue);
+    }
+
+    interface Watch {
+        /** Stops the events immediately. Idempotent. */
+        void close();
+    }
+}
