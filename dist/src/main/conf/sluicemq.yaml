@@ -159,6 +159,8 @@ limits:
   #max-message-size: 128MiB
   # Maximum memory used by messages. Above it producers are blocked; consumers are never blocked.
   #message-memory: 40%
+  # Maximum memory used by queue, exchange and binding definitions. Above it new ones are refused.
+  #topology-memory: 20%
 
 # AMQP 1.0 settings.
 amqp10:

@@ -12,9 +12,14 @@ public final class Quota {
 
     /** Increments the usage if it is below the limit, and returns whether it did. */
     public boolean tryAcquire() {
+        return tryAcquire(1, 0);
+    }
+
+    /** Adds {@code count} if at least {@code headroom} then remains below the limit, and returns whether it did. */
+    public boolean tryAcquire(long count, long headroom) {
         long before = used.get();
-        while (before < max) {
-            if (used.compareAndSet(before, before + 1)) {
+        while (before + count <= max - headroom) {
+            if (used.compareAndSet(before, before + count)) {
                 return true;
             }
             before = used.get();
@@ -24,7 +29,12 @@ public final class Quota {
 
     /** Increments the usage regardless of the limit. */
     public void acquire() {
-        used.incrementAndGet();
+        acquire(1);
+    }
+
+    /** Adds {@code count} regardless of the limit. */
+    public void acquire(long count) {
+        used.addAndGet(count);
     }
 
     public void release(long count) {

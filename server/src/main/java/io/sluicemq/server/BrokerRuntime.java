@@ -121,6 +121,7 @@ final class BrokerRuntime {
             }
         });
         engine.hostLimits(config.hostLimits());
+        engine.topologyMemory().limit(config.limits().topologyMemory());
         List<Runnable> usersChanged = new CopyOnWriteArrayList<>(List.of(engine::accessChanged));
         users = new UserRegistry(config, started.stored(), started.users(), () -> usersChanged.forEach(Runnable::run));
         reloader = new ConfigReloader(this, started);

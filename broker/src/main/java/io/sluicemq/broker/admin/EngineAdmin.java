@@ -30,6 +30,7 @@ import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.VirtualHostView;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Quota;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
@@ -61,15 +62,17 @@ public final class EngineAdmin implements BrokerAdmin {
     private final SessionRegistry[] sessions;
     private final Map<String, VirtualHost> hosts;
     private final LoopContext[] contexts;
+    private final Quota topologyMemory;
     private final AdminActions actions;
     private final AddressStateCollector addresses;
 
     public EngineAdmin(
             Broker engine, Map<String, VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions,
-            AdminMessageFactory messageFactory) {
+            AdminMessageFactory messageFactory, Quota topologyMemory) {
         this.sessions = sessions;
         this.hosts = hosts;
         this.contexts = contexts;
+        this.topologyMemory = topologyMemory;
         this.addresses = new AddressStateCollector(hosts.values(), contexts, sessions);
         this.actions = new AdminActions(engine, contexts, messageFactory);
     }
@@ -114,7 +117,7 @@ public final class EngineAdmin implements BrokerAdmin {
     public CompletableFuture<MetricsSnapshot> metrics() {
         List<QueueDescriptor> all = new ArrayList<>();
         hosts.keySet().forEach(name -> all.addAll(queues(name)));
-        return new MetricsCollector(hosts.values(), contexts, sessions).collect(all, this::onQueues);
+        return new MetricsCollector(hosts.values(), contexts, sessions, topologyMemory).collect(all, this::onQueues);
     }
 
     @Override

@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.MetricsSnapshot.ProtocolMetrics;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.base.HistogramData;
+import io.sluicemq.base.Quota;
 import io.sluicemq.broker.alarm.ResourceAlarm;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
@@ -113,11 +114,14 @@ final class MetricsCollector {
     private final SessionRegistry[] sessions;
     private final Collection<VirtualHost> hosts;
     private final LoopContext[] contexts;
+    private final Quota topologyMemory;
 
-    MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions) {
+    MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions,
+            Quota topologyMemory) {
         this.sessions = sessions;
         this.hosts = hosts;
         this.contexts = contexts;
+        this.topologyMemory = topologyMemory;
     }
 
     CompletableFuture<MetricsSnapshot> collect(Collection<QueueDescriptor> info, QueueSampler sampler) {
@@ -192,6 +196,7 @@ final class MetricsCollector {
         }
         return new MetricsSnapshot(
                 EngineAdmin.countersByName(counters), contexts[0].memory.budget().budgetBytes(),
+                topologyMemory.used(), topologyMemory.limit(),
                 alarm.map(AdminViewMapper::alarm),
                 loops.getFirst().alarmNanos(), // all loops see the same alarm
                 loops.stream().map(LoopSample::view).toList(), protocols, slow,

@@ -7,6 +7,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
+import io.sluicemq.base.Quota;
 import io.sluicemq.broker.admin.AddressStateCollector;
 import io.sluicemq.broker.admin.AdminMessageFactory;
 import io.sluicemq.broker.admin.EngineAdmin;
@@ -47,6 +48,7 @@ public final class BrokerEngine implements Broker {
     private final SessionRegistry[] sessions;
     private final Map<String, VirtualHost> hosts = new LinkedHashMap<>();
 
+    private final Quota topologyMemory = new Quota();
     private CheckpointCoordinator checkpoints;
 
     /** Creates an in-memory broker. Each loop's position in the list must equal its {@link Loop#index}. */
@@ -80,7 +82,7 @@ public final class BrokerEngine implements Broker {
         for (String name : config.virtualHosts()) {
             hosts.put(name, new VirtualHost(
                     name, contexts[home % contexts.length], contexts, credits, config, firstQueueId + home,
-                    config.virtualHosts().size(), queuesByUser));
+                    config.virtualHosts().size(), queuesByUser, topologyMemory));
             home++;
         }
         if (store != null) {
@@ -125,6 +127,7 @@ public final class BrokerEngine implements Broker {
         // Starting a queue dead-letters its expired messages, which needs a running journal and all other queues.
         queues.forEach(VirtualHost::start);
         contexts[0].loop.execute(checkpoints::start);
+        store.recovery().clear();
     }
 
     /**
@@ -165,9 +168,14 @@ public final class BrokerEngine implements Broker {
         sessions[loop.index()].open(spec, host, callback);
     }
 
+    /** The estimated bytes of all queue, exchange and binding definitions. Initially unlimited; thread-safe. */
+    public Quota topologyMemory() {
+        return topologyMemory;
+    }
+
     /** Returns the admin interface of this broker. */
     public BrokerAdmin operations(AdminMessageFactory messageFactory) {
-        return new EngineAdmin(this, hosts, contexts, sessions, messageFactory);
+        return new EngineAdmin(this, hosts, contexts, sessions, messageFactory, topologyMemory);
     }
 
     /**

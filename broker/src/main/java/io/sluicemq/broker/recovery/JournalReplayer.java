@@ -323,6 +323,12 @@ public final class JournalReplayer implements JournalReplayVisitor {
         return host(virtualHost);
     }
 
+    /** Discards the replayed definitions after the engine has restored them, so that deleting one frees its memory. */
+    public void clear() {
+        hosts.clear();
+        queues.clear();
+    }
+
     /** An upper bound of all queue ids ever used. */
     public long highestQueueId() {
         return highestQueueId;

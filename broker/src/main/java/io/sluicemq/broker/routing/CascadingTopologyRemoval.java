@@ -17,6 +17,7 @@ final class CascadingTopologyRemoval<Q> {
     private HashMap<String, Q> queues;
     private HashMap<String, HashSet<Binding>> toQueues;
     private HashMap<String, HashSet<Binding>> toExchanges;
+    private Object queuesStamp;
 
     /** A work list instead of recursion, because exchange chains may be long. */
     private final Deque<String> toDelete = new ArrayDeque<>();
@@ -28,11 +29,13 @@ final class CascadingTopologyRemoval<Q> {
             HashMap<String, Exchange<Q>> exchanges,
             HashMap<String, Q> queues,
             HashMap<String, HashSet<Binding>> toQueues,
-            HashMap<String, HashSet<Binding>> toExchanges) {
+            HashMap<String, HashSet<Binding>> toExchanges,
+            Object queuesStamp) {
         this.exchanges = exchanges;
         this.queues = queues;
         this.toQueues = toQueues;
         this.toExchanges = toExchanges;
+        this.queuesStamp = queuesStamp;
     }
 
     void removeBinding(Binding binding) {
@@ -48,6 +51,7 @@ final class CascadingTopologyRemoval<Q> {
             removeFrom(binding);
         }
         queues = queues.remove(name);
+        queuesStamp = new Object();
         deletePending();
     }
 
@@ -58,7 +62,7 @@ final class CascadingTopologyRemoval<Q> {
 
     RoutingTableUpdateResult<Q> applied() {
         return new RoutingTableUpdateResult.Applied<>(
-                new RoutingTable<>(exchanges, queues, toQueues, toExchanges),
+                new RoutingTable<>(exchanges, queues, toQueues, toExchanges, queuesStamp),
                 List.copyOf(deletedExchanges),
                 List.copyOf(removedBindings));
     }

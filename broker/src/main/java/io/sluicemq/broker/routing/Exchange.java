@@ -13,6 +13,7 @@ public final class Exchange<Q> {
     private final int exchangeBindings;
 
     private final BindingIndex<Q> index;
+    private final Object stamp = new Object();
 
     private Exchange(ExchangeSpec spec, HashSet<Binding> bindings, int exchangeBindings, BindingIndex<Q> index) {
         this.spec = spec;
@@ -87,7 +88,7 @@ public final class Exchange<Q> {
 
     /** See {@link RoutingTable#routeStamp}. Not valid for the default exchange. */
     Object stamp() {
-        return spec.type() == ExchangeType.HEADERS || spec.alternate() != null || exchangeBindings > 0 ? null : index;
+        return spec.type() == ExchangeType.HEADERS || spec.alternate() != null || exchangeBindings > 0 ? null : stamp;
     }
 
     @Override

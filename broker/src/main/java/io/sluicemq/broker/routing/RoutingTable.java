@@ -10,7 +10,8 @@ import java.util.Set;
  * previous one by structural sharing, and any event loop may route with any table. Invalid client requests return an
  * {@link RoutingTableUpdateResult} instead of throwing.
  *
- * <p>Cached routes are valid for the same table instance; across tables, compare the {@link #routeStamp}.
+ * <p>Cached routes are valid for the same {@link #version}; across tables, compare the {@link #routeStamp}. Both are
+ * plain tokens, so that a cache does not keep an old table in memory.
  *
  * @param <Q> the queue handle, whose {@code equals} must be stable and distinguish queues
  */
@@ -37,16 +38,21 @@ public final class RoutingTable<Q> {
 
     /** Incoming bindings by exchange name. */
     private final HashMap<String, HashSet<Binding>> toExchanges;
+    /** Replaced whenever {@link #queues} is. */
+    private final Object queuesStamp;
+    private final Object version = new Object();
 
     RoutingTable(
             HashMap<String, Exchange<Q>> exchanges,
             HashMap<String, Q> queues,
             HashMap<String, HashSet<Binding>> toQueues,
-            HashMap<String, HashSet<Binding>> toExchanges) {
+            HashMap<String, HashSet<Binding>> toExchanges,
+            Object queuesStamp) {
         this.exchanges = exchanges;
         this.queues = queues;
         this.toQueues = toQueues;
         this.toExchanges = toExchanges;
+        this.queuesStamp = queuesStamp;
     }
 
     /** Returns a table with the default exchange and the predeclared {@code amq.*} exchanges (0-9-1 §3.1.3). */
@@ -55,7 +61,12 @@ public final class RoutingTable<Q> {
         for (ExchangeSpec spec : PREDECLARED) {
             exchanges = exchanges.put(spec.name(), Exchange.of(spec));
         }
-        return new RoutingTable<>(exchanges, HashMap.empty(), HashMap.empty(), HashMap.empty());
+        return new RoutingTable<>(exchanges, HashMap.empty(), HashMap.empty(), HashMap.empty(), new Object());
+    }
+
+    /** Returns a token that identifies this table. */
+    public Object version() {
+        return version;
     }
 
     /** Returns the named exchange, or null. */
@@ -184,7 +195,7 @@ public final class RoutingTable<Q> {
      *     other exchanges
      */
     public Object routeStamp(Exchange<Q> exchange) {
-        return exchange.isDefault() ? queues : exchange.stamp();
+        return exchange.isDefault() ? queuesStamp : exchange.stamp();
     }
 
     /** Declares an exchange. Idempotent; rejects the default exchange and conflicting redeclarations. */
@@ -195,7 +206,7 @@ public final class RoutingTable<Q> {
         Exchange<Q> existing = exchange(spec.name());
         if (existing == null) {
             return new RoutingTableUpdateResult.Applied<>(new RoutingTable<>(
-                    exchanges.put(spec.name(), Exchange.of(spec)), queues, toQueues, toExchanges));
+                    exchanges.put(spec.name(), Exchange.of(spec)), queues, toQueues, toExchanges, queuesStamp));
         }
         RoutingTableUpdateError difference = existing.spec().differenceTo(spec);
         return difference == null
@@ -236,7 +247,7 @@ public final class RoutingTable<Q> {
                     : new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.QueueNameTaken(name));
         }
         return new RoutingTableUpdateResult.Applied<>(
-                new RoutingTable<>(exchanges, queues.put(name, queue), toQueues, toExchanges));
+                new RoutingTable<>(exchanges, queues.put(name, queue), toQueues, toExchanges, new Object()));
     }
 
     /** Removes a queue in time proportional to its bindings, cascading to auto-delete exchanges. Idempotent. */
@@ -289,13 +300,15 @@ public final class RoutingTable<Q> {
                                 exchanges.put(binding.source(), source.with(binding, queue)),
                                 queues,
                                 withTo(toQueues, binding),
-                                toExchanges);
+                                toExchanges,
+                                queuesStamp);
                     case EXCHANGE ->
                         new RoutingTable<>(
                                 exchanges.put(binding.source(), source.with(binding, null)),
                                 queues,
                                 toQueues,
-                                withTo(toExchanges, binding));
+                                withTo(toExchanges, binding),
+                                queuesStamp);
                 });
     }
 
@@ -325,6 +338,6 @@ public final class RoutingTable<Q> {
     }
 
     private CascadingTopologyRemoval<Q> removal() {
-        return new CascadingTopologyRemoval<>(exchanges, queues, toQueues, toExchanges);
+        return new CascadingTopologyRemoval<>(exchanges, queues, toQueues, toExchanges, queuesStamp);
     }
 }

@@ -27,7 +27,7 @@ final class RouteCache {
     private static final class Entry {
         String exchange;
         String routingKey;
-        RoutingTable<QueueProxy> table;
+        Object version;
         Object stamp;
         RoutingResult route;
         /** The permissions that allowed this route, or null if unchecked. */
@@ -74,7 +74,7 @@ final class RouteCache {
         boolean plain = message.extraKeys().isEmpty() && message.hiddenKeys().isEmpty();
         Entry entry = plain ? entry(message.exchange(), message.routingKey()) : null;
         boolean cached = entry != null
-                && entry.table != null
+                && entry.version != null
                 && entry.routingKey.equals(message.routingKey())
                 && entry.exchange.equals(message.exchange());
         if (authorizer != null) {
@@ -88,7 +88,7 @@ final class RouteCache {
                 }
             }
         }
-        if (cached && entry.table == table) {
+        if (cached && entry.version == table.version()) {
             route = entry.route;
             return route.size();
         }
@@ -101,7 +101,7 @@ final class RouteCache {
         }
         Object stamp = plain ? table.routeStamp(exchange) : null;
         if (cached && stamp != null && entry.stamp == stamp) {
-            entry.table = table;
+            entry.version = table.version();
             route = entry.route;
             return route.size();
         }
@@ -115,7 +115,7 @@ final class RouteCache {
         if (stamp != null && size <= MAX_TARGETS) {
             entry.exchange = message.exchange();
             entry.routingKey = message.routingKey();
-            entry.table = table;
+            entry.version = table.version();
             entry.stamp = stamp;
             entry.route = route;
             entry.allowedBy = authorizer == null ? null : authorizer.permissions();

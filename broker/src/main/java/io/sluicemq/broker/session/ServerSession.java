@@ -208,7 +208,7 @@ public final class ServerSession
             return;
         }
         CrossLoopCallback<Void> response = crossLoop(callback);
-        host.change(context.loop, topology -> topology.declareExchange(exchange, response));
+        host.change(context.loop, topology -> topology.declareExchange(this, exchange, response));
     }
 
     @Override

@@ -23,6 +23,7 @@ import io.sluicemq.broker.recovery.RecoveredVirtualHost;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;
+import io.sluicemq.broker.routing.HeapSizeEstimator;
 import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateError;
@@ -46,6 +47,7 @@ public final class TopologyWriter {
     private final LoopContext[] contexts;
     private final SnapshotRef<RoutingTable<QueueProxy>> published;
     private final Supplier<String> names;
+    private final TopologyBudget budget;
     private int nextLoop;
 
     TopologyWriter(
@@ -53,18 +55,32 @@ public final class TopologyWriter {
             LoopContext home,
             LoopContext[] contexts,
             SnapshotRef<RoutingTable<QueueProxy>> published,
-            Supplier<String> names) {
+            Supplier<String> names,
+            TopologyBudget budget) {
         this.host = host;
         this.home = home;
         this.contexts = contexts;
         this.published = published;
         this.names = names;
+        this.budget = budget;
         this.nextLoop = home.loop.index();
+    }
+
+    /** Charges a new definition to topology memory, or fails the response and returns false. */
+    private boolean charge(QueueOwner session, long bytes, String name, CrossLoopCallback<?> response) {
+        if (budget.tryAcquire(session, bytes)) {
+            return true;
+        }
+        home.metrics.limitExceeded("definition of " + bytes + " bytes for '" + name + "' in vhost '" + host.name()
+                + "' over limits.topology-memory of " + budget.limit() + " bytes, declared by " + session);
+        response.failed(
+                home.loop, new BrokerError.LimitReached("bytes of topology memory", name, host.name(), budget.limit()));
+        return false;
     }
 
     // ---- exchanges and bindings
 
-    public void declareExchange(ExchangeSpec spec, CrossLoopCallback<Void> response) {
+    public void declareExchange(QueueOwner session, ExchangeSpec spec, CrossLoopCallback<Void> response) {
         ExchangeType type = ExchangeType.fromLabel(spec.type());
         if (type == null) {
             response.failed(home.loop, new BrokerError.UnknownExchangeType(spec.name(), spec.type()));
@@ -92,7 +108,11 @@ public final class TopologyWriter {
                         spec.internal(),
                         alternate == null ? null : alternate.toString(),
                         RoutingArguments.of(spec.arguments())));
-        if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy>) {
+        if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            long bytes = HeapSizeEstimator.ofExchange(applied.table().exchange(spec.name()).spec());
+            if (!charge(session, bytes, spec.name(), response)) {
+                return;
+            }
             home.counters.exchanges++;
             host.updateExchangeAccount(spec.name());
         }
@@ -121,6 +141,9 @@ public final class TopologyWriter {
         RoutingTableUpdateResult<QueueProxy> outcome = published.get().bind(binding);
         boolean applied = outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy>;
         if (applied) {
+            if (!charge(session, TopologyBudget.bytesOf(binding, published.get()), spec.destination(), response)) {
+                return;
+            }
             home.counters.bindings++;
         }
         TopologyRecord record = isDurable(published.get(), binding) ? bound(spec) : null;
@@ -222,6 +245,8 @@ public final class TopologyWriter {
         home.counters.exchanges -= applied.deletedExchanges().size();
         home.counters.bindings -= applied.removedBindings().size();
         RoutingTable<QueueProxy> before = published.get();
+        applied.removedBindings().forEach(binding -> budget.release(TopologyBudget.bytesOf(binding, before)));
+        applied.deletedExchanges().forEach(exchange -> budget.release(HeapSizeEstimator.ofExchange(exchange.spec())));
         if (home.journal() != null) {
             for (Binding binding : applied.removedBindings()) {
                 if (isDurable(before, binding)) {
@@ -391,6 +416,13 @@ public final class TopologyWriter {
             response.failed(home.loop, new BrokerError.LimitReached("queues", user.name(), host.name(), userLimit));
             return;
         }
+        long bytes = TopologyBudget.bytesOf(spec, options)
+                + (bound == null ? 0 : TopologyBudget.bytesOf(toBinding(bound.binding(spec.name())), published.get()));
+        if (!charge(session, bytes, spec.name(), response)) {
+            host.usage().queues().release(1);
+            host.queuesByUser().release(user.name());
+            return;
+        }
         boolean owned = options.exclusive() || options.deletedWithConnection();
         LoopContext context = owned ? session.context() : contexts[nextLoop];
         if (!owned) {
@@ -406,6 +438,7 @@ public final class TopologyWriter {
             record = declared(queue, user.name());
             // Journal the queue before it becomes routable: recovery discards messages for unknown queues.
             if (!home.journal().tryAppend(record)) {
+                budget.release(bytes);
                 host.usage().queues().release(1);
                 host.queuesByUser().release(user.name());
                 if (home.journal().state().isFinal()) {
@@ -509,6 +542,7 @@ public final class TopologyWriter {
                 table = applied.table();
                 exchanges++;
                 host.updateExchangeAccount(each.name());
+                budget.restore(HeapSizeEstimator.ofExchange(table.exchange(each.name()).spec()));
             }
         }
         List<QueueProxy> restored = new ArrayList<>();
@@ -526,6 +560,7 @@ public final class TopologyWriter {
                 table = applied.table();
                 restored.add(proxy);
                 host.usage().queues().acquire();
+                budget.restore(TopologyBudget.bytesOf(queue.spec(), queue.options()));
                 if (each.declaredBy() != null) {
                     host.queuesByUser().acquire(each.declaredBy());
                 }
@@ -534,12 +569,13 @@ public final class TopologyWriter {
             }
         }
         for (TopologyRecord.Bound each : recovered.bindings()) {
-            RoutingTableUpdateResult<QueueProxy> outcome = table.bind(new Binding(
+            Binding binding = new Binding(
                     each.source(), each.toExchange() ? Binding.Kind.EXCHANGE : Binding.Kind.QUEUE,
-                    each.destination(), each.routingKey(), RoutingArguments.of(each.arguments())));
-            if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+                    each.destination(), each.routingKey(), RoutingArguments.of(each.arguments()));
+            if (table.bind(binding) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 bindings++;
+                budget.restore(TopologyBudget.bytesOf(binding, table));
             }
         }
         published.publish(table);
@@ -564,6 +600,7 @@ public final class TopologyWriter {
         QueueProxy listed = published.get().queue(queue.name());
         if (listed != null && listed.queue() == queue) {
             host.slowConsumerSettings().removed(listed);
+            budget.release(TopologyBudget.bytesOf(queue.spec(), queue.options()));
             host.usage().queues().release(1);
             if (listed.declaredBy() != null) {
                 host.queuesByUser().release(listed.declaredBy());

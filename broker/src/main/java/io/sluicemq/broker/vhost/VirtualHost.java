@@ -11,6 +11,7 @@ import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
+import io.sluicemq.base.Quota;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
@@ -73,10 +74,11 @@ public final class VirtualHost implements RoutingView {
     /**
      * @param queueIdStep the distance between this host's queue ids, which keeps them unique across hosts
      * @param queuesByUser queue counts by user name, shared by all virtual hosts
+     * @param topologyMemory the bytes of all virtual hosts' definitions
      */
     public VirtualHost(
             String name, LoopContext home, LoopContext[] contexts, CreditRegistry[] credits, BrokerConfig config,
-            long firstQueueId, int queueIdStep, PerNameCounter queuesByUser) {
+            long firstQueueId, int queueIdStep, PerNameCounter queuesByUser, Quota topologyMemory) {
         this.queuesByUser = queuesByUser;
         this.name = name;
         this.home = home;
@@ -98,7 +100,8 @@ public final class VirtualHost implements RoutingView {
                 (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, topic, null, home.loop, limits));
         this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop, config.addressSettings(), table.get());
         home.journalBackpressure.addCapacityListener(this::onJournalCapacity);
-        this.topology = new TopologyWriter(this, home, contexts, table, config.names());
+        this.topology = new TopologyWriter(this, home, contexts, table, config.names(),
+                new TopologyBudget(topologyMemory));
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
     }
 

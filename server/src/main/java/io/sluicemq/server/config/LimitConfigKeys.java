@@ -83,6 +83,17 @@ public final class LimitConfigKeys {
                     () -> OptionType.percentOf(maxHeap(), DEFAULT_MESSAGE_MEMORY_PERCENT),
                     DEFAULT_MESSAGE_MEMORY_PERCENT + "%");
 
+    private static final int DEFAULT_TOPOLOGY_MEMORY_PERCENT = 20;
+
+    public static final Option<Long> TOPOLOGY_MEMORY = Option.of(
+            "topology-memory",
+            OptionType.sizeOrPercentOf(LimitConfigKeys::maxHeap, "the heap"),
+            "Maximum memory used by queue, exchange and binding definitions. Above it new ones are refused.")
+            .atLeast(1L << 20)
+            .defaultsTo(
+                    () -> OptionType.percentOf(maxHeap(), DEFAULT_TOPOLOGY_MEMORY_PERCENT),
+                    DEFAULT_TOPOLOGY_MEMORY_PERCENT + "%");
+
     public static final ConfigSection LIMITS = new ConfigSection(
             "limits",
             "Broker-wide resource limits.",
@@ -94,7 +105,8 @@ public final class LimitConfigKeys {
             FRAME_MAX,
             HEARTBEAT,
             MAX_MESSAGE_SIZE,
-            MESSAGE_MEMORY);
+            MESSAGE_MEMORY,
+            TOPOLOGY_MEMORY);
 
     private LimitConfigKeys() {}
 

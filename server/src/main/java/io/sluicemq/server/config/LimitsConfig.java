@@ -18,7 +18,8 @@ public record LimitsConfig(
         int frameMax,
         Duration heartbeat,
         int maxMessageSize,
-        long messageMemory) {
+        long messageMemory,
+        long topologyMemory) {
 
     static LimitsConfig of(ConfigValues limits) {
         return new LimitsConfig(
@@ -30,6 +31,7 @@ public record LimitsConfig(
                 Math.toIntExact(limits.get(LimitConfigKeys.FRAME_MAX)),
                 limits.get(LimitConfigKeys.HEARTBEAT),
                 Math.toIntExact(limits.get(LimitConfigKeys.MAX_MESSAGE_SIZE)),
-                limits.get(LimitConfigKeys.MESSAGE_MEMORY));
+                limits.get(LimitConfigKeys.MESSAGE_MEMORY),
+                limits.get(LimitConfigKeys.TOPOLOGY_MEMORY));
     }
 }

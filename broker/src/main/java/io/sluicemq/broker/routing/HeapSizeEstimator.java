@@ -1,0 +1,63 @@
+package io.sluicemq.broker.routing;
+
+import io.sluicemq.api.value.Binary;
+import io.sluicemq.api.value.LongString;
+import java.math.BigDecimal;
+import java.math.BigInteger;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+
+/** Estimates in bytes the heap that definitions and field values use, including their index entries and copies. */
+public final class HeapSizeEstimator {
+
+    /** Includes a capacity account. */
+    private static final int EXCHANGE_BYTES = 1024;
+    private static final int BINDING_BYTES = 384;
+    private static final int TOPIC_WORD_BYTES = 192;
+    private static final int HEADER_CRITERION_BYTES = 256;
+    private static final int VALUE_BYTES = 64;
+    private static final int CONTAINER_BYTES = 256;
+    private static final int MAP_ENTRY_BYTES = 96;
+    /** A character or octet is held in the definition and again, encoded, while a checkpoint is written. */
+    private static final long CHARACTER_BYTES = 3;
+
+    private HeapSizeEstimator() {}
+
+    public static long ofExchange(ExchangeSpec spec) {
+        return EXCHANGE_BYTES + ofValue(spec.name()) + ofArguments(spec.arguments());
+    }
+
+    /** Equal bindings have equal estimates, however their arguments are encoded. */
+    public static long ofBinding(Binding binding, ExchangeType sourceType) {
+        long indexBytes = switch (sourceType) {
+            case TOPIC -> TOPIC_WORD_BYTES * (1 + binding.routingKey().chars().filter(c -> c == '.').count());
+            case HEADERS -> (long) HEADER_CRITERION_BYTES * binding.arguments().asMap().size();
+            case DIRECT, FANOUT -> 0;
+        };
+        return BINDING_BYTES + indexBytes + ofValue(binding.source()) + ofValue(binding.destination())
+                + ofValue(binding.routingKey()) + ofArguments(binding.arguments());
+    }
+
+    private static long ofArguments(RoutingArguments arguments) {
+        return arguments.isEmpty() ? 0 : ofValue(arguments.normalizedMap());
+    }
+
+    /** Estimates a field value, which may be null or a container. */
+    public static long ofValue(Object value) {
+        return VALUE_BYTES + switch (value) {
+            case CharSequence text -> CHARACTER_BYTES * text.length();
+            case byte[] bytes -> CHARACTER_BYTES * bytes.length;
+            case ByteBuffer bytes -> CHARACTER_BYTES * bytes.remaining();
+            case LongString text -> ofValue(text.bytes());
+            case Binary binary -> ofValue(binary.bytes());
+            case BigInteger number -> number.bitLength();
+            case BigDecimal number -> ofValue(number.unscaledValue());
+            case List<?> list -> CONTAINER_BYTES + list.stream().mapToLong(HeapSizeEstimator::ofValue).sum();
+            case Map<?, ?> map -> CONTAINER_BYTES + map.entrySet().stream()
+                    .mapToLong(entry -> MAP_ENTRY_BYTES + ofValue(entry.getKey()) + ofValue(entry.getValue()))
+                    .sum();
+            case null, default -> 0;
+        };
+    }
+}

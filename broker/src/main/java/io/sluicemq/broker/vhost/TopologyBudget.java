@@ -1,0 +1,74 @@
+package io.sluicemq.broker.vhost;
+
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.Quota;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.HeapSizeEstimator;
+import io.sluicemq.broker.routing.RoutingTable;
+import java.util.Map;
+import java.util.WeakHashMap;
+
+/**
+ * Charges one virtual host's queues, exchanges and bindings to the broker-wide topology memory.
+ *
+ * <p>The last eighth of the limit is a reserve, of which each connection may use a sixteenth. A connection that leaks
+ * definitions is therefore refused while the others can still declare theirs.
+ */
+@LoopOwned
+final class TopologyBudget {
+
+    private static final int RESERVE_DIVISOR = 8;
+    private static final int RESERVE_SHARES = 16;
+    private static final int QUEUE_BYTES = 4096;
+    private static final long PRIORITY_LEVEL_BYTES = 128;
+    /** The densest syntax tree has a node and a string for every two characters. */
+    private static final long SELECTOR_CHARACTER_BYTES = 40;
+
+    private final Quota memory;
+    /** Bytes taken from the reserve, by connection. The keys are weak so that closed connections are not retained. */
+    private final Map<QueueOwner, Long> reserveUsage = new WeakHashMap<>();
+
+    TopologyBudget(Quota memory) {
+        this.memory = memory;
+    }
+
+    static long bytesOf(QueueSpec spec, QueueOptions options) {
+        return QUEUE_BYTES + HeapSizeEstimator.ofValue(spec.name()) + HeapSizeEstimator.ofValue(spec.arguments())
+                + PRIORITY_LEVEL_BYTES * options.maxPriority()
+                + (options.filter() == null ? 0 : SELECTOR_CHARACTER_BYTES * options.filter().text().length());
+    }
+
+    /** The table must contain the binding's source. */
+    static long bytesOf(Binding binding, RoutingTable<?> table) {
+        return HeapSizeEstimator.ofBinding(binding, table.exchange(binding.source()).type());
+    }
+
+    boolean tryAcquire(QueueOwner session, long bytes) {
+        long reserve = memory.limit() / RESERVE_DIVISOR;
+        if (memory.tryAcquire(bytes, reserve)) {
+            reserveUsage.remove(session);
+            return true;
+        }
+        long usage = reserveUsage.getOrDefault(session, 0L) + bytes;
+        if (usage > reserve / RESERVE_SHARES || !memory.tryAcquire(bytes, 0)) {
+            return false;
+        }
+        reserveUsage.put(session, usage);
+        return true;
+    }
+
+    /** Charges a recovered definition regardless of the limit. May be called on the start-up thread. */
+    void restore(long bytes) {
+        memory.acquire(bytes);
+    }
+
+    void release(long bytes) {
+        memory.release(bytes);
+    }
+
+    long limit() {
+        return memory.limit();
+    }
+}

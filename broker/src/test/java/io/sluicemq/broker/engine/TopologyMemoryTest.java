@@ -1,0 +1,89 @@
+package io.sluicemq.broker.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.TopologyOperations.BindingSpec;
+import io.sluicemq.api.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.TopologyOperations.QueueStatus;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import java.util.Collections;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The byte limit on queue, exchange and binding definitions. */
+class TopologyMemoryTest {
+
+    private static final long LIMIT = 1 << 20;
+    private static final Map<String, Object> LARGE = Map.of("a", "x".repeat(100_000));
+
+    private JournaledTestBroker broker = JournaledTestBroker.fresh(2);
+    private TestClient client = broker.connect(0);
+
+    private long used() {
+        return broker.engine.topologyMemory().used();
+    }
+
+    private RecordingCallback<Void> bind(String exchange, String key, Map<String, Object> arguments) {
+        return client.asks(reply -> client.client.bind(new BindingSpec(exchange, "q", false, key, arguments), reply));
+    }
+
+    private RecordingCallback<?> declare(String kind, String name) {
+        return switch (kind) {
+            case "queue" -> client.<QueueStatus>asks(reply -> client.declareDurable(name, Map.of(), reply));
+            case "large queue" -> client.<QueueStatus>asks(reply -> client.declareDurable(name, LARGE, reply));
+            case "large exchange" -> client.<Void>asks(reply -> client.client
+                    .declareExchange(new ExchangeSpec(name, "topic", true, true, false, LARGE), reply));
+            case "large binding" -> bind("amq.headers", name, LARGE);
+            case "nested binding" -> bind("amq.direct", name, Map.of("a", Collections.nCopies(1000, Map.of())));
+            case "long pattern" -> bind("amq.topic", name + ".".repeat(250), Map.of());
+            default -> throw new IllegalArgumentException(kind);
+        };
+    }
+
+    @ParameterizedTest
+    @CsvSource({"queue, 250", "large queue, 5", "large exchange, 5", "large binding, 5", "nested binding, 5",
+        "long pattern, 25"})
+    void shouldRefuseOnlyTheFloodingConnectionAndRecoverWhatWasAccepted(String kind, int attempts) {
+        broker.engine.topologyMemory().limit(LIMIT);
+        client.declaresDurable("q", Map.of());
+        for (int i = 0; i < attempts; i++) {
+            declare(kind, "n" + i);
+        }
+
+        assertThat(declare(kind, "last").error()).isInstanceOfSatisfying(BrokerError.LimitReached.class,
+                error -> assertThat(error.resource()).isEqualTo("bytes of topology memory"));
+        broker.connect(1).declaresDurable("bystander", Map.of());
+        long accepted = used();
+        assertThat(accepted).isBetween(LIMIT / 2, LIMIT);
+
+        broker = broker.crashAndReopen();
+        assertThat(used()).isEqualTo(accepted);
+        broker = broker.stopAndReopen();
+        broker.engine.topologyMemory().limit(1);
+        client = broker.connect(0);
+        declare(kind, "n0").result();
+        assertThat(declare(kind, "last").error()).isInstanceOf(BrokerError.LimitReached.class);
+        assertThat(used()).isEqualTo(accepted);
+    }
+
+    @Test
+    void shouldReleaseEverythingThatADeletionCascadesTo() {
+        client.<QueueStatus>asks(
+                reply -> client.client.declareQueue(new QueueSpec("q", false, true, false, LARGE), reply)).result();
+        declare("large exchange", "auto-delete").result();
+        bind("auto-delete", "a.*.#", LARGE).result();
+        bind("amq.headers", "", Map.of("n", 1)).result();
+        client.<Void>asks(reply -> client.client
+                .unbind(new BindingSpec("amq.headers", "q", false, "", Map.of("n", 1.0)), reply)).result();
+        assertThat(used()).isPositive();
+
+        client.closes();
+
+        assertThat(used()).isZero();
+    }
+}
