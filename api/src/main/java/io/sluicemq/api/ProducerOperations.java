@@ -16,13 +16,21 @@ public interface ProducerOperations {
     /** Result of {@link #publish}: access is denied; {@link #checkPublishAccess} returns the reason. */
     int NO_ACCESS = -3;
 
+    /** Result of {@link #publish}: matching the message would exceed {@link MessageFilter#MAX_COST}. */
+    int MATCHING_LIMIT = -4;
+
+    /** The description of {@link #MATCHING_LIMIT} for clients. */
+    String MATCHING_LIMIT_REASON =
+            "message exceeds the matching work limit; reduce its headers or routing keys, or the bindings or selectors";
+
     /**
      * Routes a message and passes it to every matching queue. Each queue adds one pending step to {@code completion},
      * which succeeds when the queue accepts the message and fails if it rejects it. The caller seals the completion.
      *
      * @param completion null if no confirm is needed
      * @param producer the producer to throttle when consumers lag; may be null
-     * @return the number of matching queues, or {@link #NO_EXCHANGE}, {@link #INTERNAL_EXCHANGE} or {@link #NO_ACCESS}
+     * @return the number of matching queues, or {@link #NO_EXCHANGE}, {@link #INTERNAL_EXCHANGE}, {@link #NO_ACCESS}
+     *     or {@link #MATCHING_LIMIT}
      */
     int publish(Message message, @Nullable Completion completion, @Nullable Producer producer);
 

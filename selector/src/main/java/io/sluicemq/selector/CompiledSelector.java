@@ -3,12 +3,21 @@ package io.sluicemq.selector;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 
-/** A parsed selector. Equality is based on the source text. */
-record CompiledSelector(String text, SelectorExpression condition) implements MessageFilter {
+/**
+ * A parsed selector. Equality is based on the source text.
+ *
+ * @param passes how often an evaluation may examine each byte of a message's header
+ */
+record CompiledSelector(String text, SelectorExpression condition, long passes) implements MessageFilter {
 
     @Override
     public boolean matches(Message message) {
         return Boolean.TRUE.equals(condition.evaluate(message));
+    }
+
+    @Override
+    public long cost(Message message) {
+        return text.length() + passes * message.header().length;
     }
 
     @Override

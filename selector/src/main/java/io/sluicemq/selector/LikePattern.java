@@ -1,18 +1,33 @@
 package io.sluicemq.selector;
 
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 
-/** An immutable LIKE pattern. Matching backtracks only to the last wildcard, so it takes O(pattern × text) time. */
+/**
+ * An immutable LIKE pattern: a sequence of segments separated by {@code %}. The first and last segments are anchored,
+ * and each other segment matches at its earliest position. Matching takes linear time unless such an inner segment
+ * contains {@code _}; see {@link #passes}.
+ */
 final class LikePattern {
 
     private static final int ONE = -1;
     private static final int MANY = -2;
+    private static final int NO_MATCH = -1;
 
-    /** Code points and wildcards; no two MANY in a row. */
-    private final int[] parts;
+    private final Segment[] segments;
 
+    /** @param parts code points and wildcards; no two MANY in a row */
     private LikePattern(int[] parts) {
-        this.parts = parts;
+        List<Segment> all = new ArrayList<>();
+        int start = 0;
+        for (int i = 0; i <= parts.length; i++) {
+            if (i == parts.length || parts[i] == MANY) {
+                all.add(new Segment(Arrays.copyOfRange(parts, start, i)));
+                start = i + 1;
+            }
+        }
+        segments = all.toArray(Segment[]::new);
     }
 
     /**
@@ -43,33 +58,91 @@ final class LikePattern {
         return new LikePattern(Arrays.copyOf(parts, count));
     }
 
+    /** Returns how often the search for the inner segments may examine each character of a text. */
+    int passes() {
+        int passes = 0;
+        for (int i = 1; i < segments.length - 1; i++) {
+            passes = Math.max(passes, segments[i].fallback == null ? segments[i].parts.length : 2);
+        }
+        return passes;
+    }
+
     boolean matches(String text) {
-        int part = 0;
-        int at = 0;
-        int partAfterMany = -1;
-        int retryAt = 0;
-        while (at < text.length()) {
-            int character = text.codePointAt(at);
-            if (part < parts.length && parts[part] == MANY) {
-                partAfterMany = ++part;
-                retryAt = at;
-            } else if (part < parts.length && (parts[part] == ONE || parts[part] == character)) {
-                part++;
-                at += Character.charCount(character);
-            } else if (partAfterMany >= 0) {
-                if (partAfterMany == parts.length) {
-                    return true;
-                }
-                part = partAfterMany;
-                retryAt += Character.charCount(text.codePointAt(retryAt));
-                at = retryAt;
-            } else {
-                return false;
+        int at = segments[0].matchAt(text, 0);
+        int last = segments.length - 1;
+        if (last == 0) {
+            return at == text.length();
+        }
+        for (int i = 1; i < last && at != NO_MATCH; i++) {
+            at = segments[i].find(text, at);
+        }
+        return at != NO_MATCH && segments[last].matchesEnd(text, at);
+    }
+
+    private static final class Segment {
+
+        private final int[] parts;
+        /** The Knuth-Morris-Pratt failure function; null if the segment contains a wildcard. */
+        private final int[] fallback;
+
+        Segment(int[] parts) {
+            this.parts = parts;
+            fallback = Arrays.stream(parts).anyMatch(part -> part == ONE) ? null : new int[parts.length];
+            for (int i = 1; fallback != null && i < parts.length; i++) {
+                fallback[i] = advance(fallback[i - 1], parts[i]);
             }
         }
-        while (part < parts.length && parts[part] == MANY) {
-            part++;
+
+        /** Returns the length of the matched prefix after one more character. */
+        private int advance(int matched, int character) {
+            int length = matched;
+            while (length > 0 && parts[length] != character) {
+                length = fallback[length - 1];
+            }
+            return parts[length] == character ? length + 1 : 0;
         }
-        return part == parts.length;
+
+        /** Returns the end of the match that starts at {@code start}, or NO_MATCH. */
+        int matchAt(String text, int start) {
+            int at = start;
+            for (int part : parts) {
+                if (at == text.length()) {
+                    return NO_MATCH;
+                }
+                int character = text.codePointAt(at);
+                if (part != ONE && part != character) {
+                    return NO_MATCH;
+                }
+                at += Character.charCount(character);
+            }
+            return at;
+        }
+
+        /** Returns the end of the first match at or after {@code from}, or NO_MATCH. The segment is not empty. */
+        int find(String text, int from) {
+            int matched = 0;
+            int end = NO_MATCH;
+            for (int at = from; end == NO_MATCH && at < text.length();) {
+                int character = text.codePointAt(at);
+                int next = at + Character.charCount(character);
+                if (fallback == null) {
+                    end = matchAt(text, at);
+                } else {
+                    matched = advance(matched, character);
+                    end = matched == parts.length ? next : NO_MATCH;
+                }
+                at = next;
+            }
+            return end;
+        }
+
+        /** Returns whether the text ends with a match that starts at or after {@code from}. */
+        boolean matchesEnd(String text, int from) {
+            int start = text.length();
+            for (int i = 0; i < parts.length && start > from; i++) {
+                start -= Character.charCount(text.codePointBefore(start));
+            }
+            return matchAt(text, start) != NO_MATCH;
+        }
     }
 }

@@ -37,6 +37,8 @@ public final class SelectorCompiler {
             throw new InvalidSelectorException(
                     "selector length " + text.length() + " exceeds the limit of " + MAX_LENGTH, MAX_LENGTH);
         }
-        return new CompiledSelector(text, new SelectorParser(text).parse());
+        SelectorParser parser = new SelectorParser(text);
+        SelectorExpression condition = parser.parse();
+        return new CompiledSelector(text, condition, parser.passes());
     }
 }

@@ -37,6 +37,7 @@ final class SelectorParser {
     private final SelectorLexer lexer;
     private SelectorToken token;
     private int depth;
+    private long passes;
 
     SelectorParser(String text) {
         this.lexer = new SelectorLexer(text);
@@ -50,6 +51,11 @@ final class SelectorParser {
             throw unexpected("an operator or the end");
         }
         return condition(selector, begin);
+    }
+
+    /** See {@link CompiledSelector#passes}. Valid after {@link #parse}. */
+    long passes() {
+        return passes;
     }
 
     // ---- conditions
@@ -170,6 +176,7 @@ final class SelectorParser {
         if (pattern == null) {
             throw new InvalidSelectorException("the LIKE pattern ends with its escape character", position);
         }
+        passes += pattern.passes();
         return new LikeExpression(identifier, negated, pattern);
     }
 
@@ -264,6 +271,7 @@ final class SelectorParser {
             }
             case IDENTIFIER -> {
                 advance();
+                passes++;
                 return identifier(first);
             }
             case KEYWORD -> {

@@ -7,6 +7,7 @@ import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminPublishRequest;
 import io.sluicemq.api.admin.BrokerAdmin.GetMode;
@@ -213,6 +214,9 @@ final class AdminActions {
     }
 
     private static BrokerError publishError(String exchange, String virtualHost, int reached) {
+        if (reached == BrokerSession.MATCHING_LIMIT) {
+            return new BrokerError.LimitReached("matching work", exchange, virtualHost, MessageFilter.MAX_COST);
+        }
         return reached == BrokerSession.NO_EXCHANGE
                 ? new BrokerError.NotFound(BrokerError.Kind.EXCHANGE, exchange, virtualHost)
                 : new BrokerError.NotAllowed(

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.eventloop;
 
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFilter;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import java.util.Arrays;
@@ -43,6 +44,16 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
             }
         }
         return new RoutingResult(targets, ids, selective);
+    }
+
+    /** Returns the total {@link MessageFilter#cost} of the targets' selectors. */
+    public long filterCost(Message message) {
+        long cost = 0;
+        for (QueueProxy target : targets) {
+            MessageFilter filter = target.queue().options().filter();
+            cost += filter == null ? 0 : filter.cost(message);
+        }
+        return cost;
     }
 
     /** Applies the targets' selectors and no-local filters; {@code publisher} is the producer's client ID. */

@@ -79,8 +79,10 @@ public final class Exchange<Q> {
 
     /** Adds the destinations matching any of the keys to {@code out}; returns whether any matched. */
     boolean match(String routingKey, List<String> extraKeys, MessageHeaderSupplier headers, TargetQueueSet<Q> out) {
+        out.charge(TargetQueueSet.STEP_COST + routingKey.length());
         boolean matched = index.match(routingKey, headers, out);
         for (int i = 0; i < extraKeys.size(); i++) {
+            out.charge(TargetQueueSet.STEP_COST + extraKeys.get(i).length());
             matched |= index.match(extraKeys.get(i), headers, out);
         }
         return matched;

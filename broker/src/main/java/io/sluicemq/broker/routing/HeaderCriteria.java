@@ -73,13 +73,19 @@ final class HeaderCriteria {
         return values[index];
     }
 
-    boolean allMetBy(Map<String, Object> headers) {
+    /** Normalizes a header value, and charges the work of copying, hashing and comparing it. */
+    static Object normalize(Object value, TargetQueueSet<?> out) {
+        out.charge(HeapSizeEstimator.ofValue(value));
+        return RoutingArguments.normalize(value);
+    }
+
+    boolean allMetBy(Map<String, Object> headers, TargetQueueSet<?> out) {
         for (int i = 0; i < names.length; i++) {
             if (values[i] == null) {
                 if (!headers.containsKey(names[i])) {
                     return false;
                 }
-            } else if (!values[i].equals(RoutingArguments.normalize(headers.get(names[i])))) {
+            } else if (!values[i].equals(normalize(headers.get(names[i]), out))) {
                 return false;
             }
         }

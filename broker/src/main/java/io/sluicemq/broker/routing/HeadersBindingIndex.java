@@ -127,11 +127,12 @@ final class HeadersBindingIndex<Q> implements BindingIndex<Q> {
             return matched;
         }
         Map<String, Object> headers = source.headers();
+        out.charge(TargetQueueSet.STEP_COST * headers.size());
         for (Map.Entry<String, Object> header : headers.entrySet()) {
             Bucket<Q> bucket = buckets.getOrElse(header.getKey(), null);
             if (bucket != null) {
                 matched |= matchEntries(bucket.present, headers, out);
-                Object value = RoutingArguments.normalize(header.getValue());
+                Object value = HeaderCriteria.normalize(header.getValue(), out);
                 if (value != null) {
                     matched |= matchEntries(bucket.get(value), headers, out);
                 }
@@ -144,7 +145,8 @@ final class HeadersBindingIndex<Q> implements BindingIndex<Q> {
             HashMap<Binding, Entry<Q>> entries, Map<String, Object> headers, TargetQueueSet<Q> out) {
         boolean matched = false;
         for (Entry<Q> entry : entries.values()) {
-            if (!entry.criteria.all() || entry.criteria.allMetBy(headers)) {
+            out.charge(TargetQueueSet.STEP_COST * (entry.criteria.all() ? 1 + entry.criteria.size() : 2));
+            if (!entry.criteria.all() || entry.criteria.allMetBy(headers, out)) {
                 matched = true;
                 switch (entry.binding.kind()) {
                     case QUEUE -> out.add(entry.queue);

@@ -146,6 +146,7 @@ public final class RoutingTable<Q> {
      *
      * @param exchange an exchange of this table
      * @param extraKeys additional routing keys (RabbitMQ's CC and BCC), applied at every exchange; random access
+     * @throws MatchingLimitException if the work limit of {@code out} is exceeded
      */
     public void route(
             Exchange<Q> exchange, String routingKey, List<String> extraKeys, MessageHeaderSupplier headers,

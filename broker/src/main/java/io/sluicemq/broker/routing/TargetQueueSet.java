@@ -8,6 +8,11 @@ import java.util.Arrays;
  */
 public final class TargetQueueSet<Q> {
 
+    /** The work of one index lookup or one target, relative to examining one byte. */
+    static final long STEP_COST = 32;
+
+    private final long maxWork;
+    private long work;
     private final DistinctList<Q> queues = new DistinctList<>();
 
     // Scratch state, empty between routing calls.
@@ -21,6 +26,24 @@ public final class TargetQueueSet<Q> {
     private int reachedCount;
 
     private final TopicMatcher<Q> topicMatcher = new TopicMatcher<>();
+
+    /** Creates a set without a work limit. */
+    public TargetQueueSet() {
+        this(Long.MAX_VALUE);
+    }
+
+    /** @param maxWork the work allowed between calls to {@link #clear}, in bytes examined */
+    public TargetQueueSet(long maxWork) {
+        this.maxWork = maxWork;
+    }
+
+    /** Counts matching work, and throws {@link MatchingLimitException} above the limit. */
+    void charge(long cost) {
+        work += cost;
+        if (work > maxWork) {
+            throw new MatchingLimitException();
+        }
+    }
 
     public int size() {
         return queues.size();
@@ -40,8 +63,9 @@ public final class TargetQueueSet<Q> {
         return queues.add(queue);
     }
 
-    /** Also resets scratch state left behind if the header source threw an exception. */
+    /** Also resets scratch state left behind if routing threw an exception. */
     public void clear() {
+        work = 0;
         queues.clear();
         visited.clear();
         Arrays.fill(reached, 0, reachedCount, null);
@@ -49,6 +73,7 @@ public final class TargetQueueSet<Q> {
     }
 
     void addAll(BindingTargets<Q> targets) {
+        charge(STEP_COST * (targets.queues.size() + targets.exchanges.size()));
         ImmutableMultiset<Q> all = targets.queues;
         for (int i = 0; i < all.chunkCount(); i++) {
             queues.addAll(all.chunk(i));

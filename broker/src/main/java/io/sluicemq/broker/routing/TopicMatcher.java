@@ -10,9 +10,7 @@ import java.util.Arrays;
  */
 final class TopicMatcher<Q> {
 
-    private TopicWord[] words = {};
-
-    private int wordCount;
+    private final TopicWord word = new TopicWord();
 
     /** The active literal and {@code *} nodes. */
     private TopicTrieNode<Q>[] level = array(8);
@@ -36,32 +34,43 @@ final class TopicMatcher<Q> {
 
     /** Adds the targets of the patterns matching {@code key}; returns whether any matched. */
     boolean match(TopicTrieNode<Q> root, String key, TargetQueueSet<Q> out) {
-        split(key);
         matched = false;
+        try {
+            walk(root, key, out);
+        } finally {
+            clear();
+        }
+        return matched;
+    }
+
+    private void walk(TopicTrieNode<Q> root, String key, TargetQueueSet<Q> out) {
         enter(root, out);
-        for (int i = 0; i < wordCount; i++) {
+        int start = 0;
+        while (!key.isEmpty() && start <= key.length()) {
             advance();
             if (levelSize == 0 && open.size() == 0) {
                 break;
             }
-            TopicWord word = words[i];
+            int dot = key.indexOf('.', start);
+            int end = dot < 0 ? key.length() : dot;
+            word.set(key, start, end);
+            start = end + 1;
+            out.charge(TargetQueueSet.STEP_COST * (levelSize + open.size()));
             // Nodes activated by this word apply only to later words.
             int openBefore = open.size();
             for (int n = 0; n < levelSize; n++) {
-                step(level[n], word, out);
+                step(level[n], out);
             }
             for (int n = 0; n < openBefore; n++) {
-                step(open.get(n), word, out);
+                step(open.get(n), out);
             }
         }
         for (int n = 0; n < nextLevelSize; n++) {
             collect(nextLevel[n].targets, out);
         }
-        clear();
-        return matched;
     }
 
-    private void step(TopicTrieNode<Q> node, TopicWord word, TargetQueueSet<Q> out) {
+    private void step(TopicTrieNode<Q> node, TargetQueueSet<Q> out) {
         steps++;
         TopicTrieNode<Q> child = node.child(word);
         if (child != null) {
@@ -115,29 +124,7 @@ final class TopicMatcher<Q> {
         levelSize = 0;
         nextLevelSize = 0;
         open.clear();
-        for (int i = 0; i < wordCount; i++) {
-            words[i].clear();
-        }
-        wordCount = 0;
-    }
-
-    private void split(String key) {
-        if (key.isEmpty()) {
-            return;
-        }
-        int start = 0;
-        while (start <= key.length()) {
-            int dot = key.indexOf('.', start);
-            int end = dot < 0 ? key.length() : dot;
-            if (wordCount == words.length) {
-                words = Arrays.copyOf(words, Math.max(8, 2 * wordCount));
-            }
-            if (words[wordCount] == null) {
-                words[wordCount] = new TopicWord();
-            }
-            words[wordCount++].set(key, start, end);
-            start = end + 1;
-        }
+        word.clear();
     }
 
     @SuppressWarnings({"unchecked", "rawtypes"}) // generic array creation

@@ -2,11 +2,13 @@ package io.sluicemq.broker.session;
 
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.VirtualHostPermissions;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.MatchingLimitException;
 import io.sluicemq.broker.routing.MessageHeaderSupplier;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
@@ -23,6 +25,8 @@ final class RouteCache {
 
     private static final int SLOTS = 64;
     private static final int MAX_TARGETS = 64;
+    /** Bounds the permission checks of a message's CC and BCC keys. */
+    private static final int MAX_OTHER_KEY_CHARACTERS = 128 * 1024;
 
     private static final class Entry {
         String exchange;
@@ -37,7 +41,7 @@ final class RouteCache {
     /** Routing buffers shared by a loop's sessions. Decodes a message's headers only if an exchange needs them. */
     static final class Scratch implements MessageHeaderSupplier {
 
-        private final TargetQueueSet<QueueProxy> routes = new TargetQueueSet<>();
+        private final TargetQueueSet<QueueProxy> routes = new TargetQueueSet<>(MessageFilter.MAX_COST);
         private Message message;
         private Map<String, Object> decoded;
 
@@ -72,6 +76,9 @@ final class RouteCache {
     /** Returns the number of queues reached or a negative error code. A null authorizer skips the permission check. */
     int find(RoutingTable<QueueProxy> table, Message message, Authorizer authorizer) {
         boolean plain = message.extraKeys().isEmpty() && message.hiddenKeys().isEmpty();
+        if (!plain && length(message.extraKeys()) + length(message.hiddenKeys()) > MAX_OTHER_KEY_CHARACTERS) {
+            return BrokerSession.MATCHING_LIMIT;
+        }
         Entry entry = plain ? entry(message.exchange(), message.routingKey()) : null;
         boolean cached = entry != null
                 && entry.version != null
@@ -106,12 +113,16 @@ final class RouteCache {
             return route.size();
         }
         TargetQueueSet<QueueProxy> routes = scratch.routes;
-        table.route(exchange, message.routingKey(), otherKeys(message), scratch.of(message), routes);
-        // Do not retain the message.
-        scratch.of(null);
-        int size = routes.size();
-        route = RoutingResult.of(routes);
-        routes.clear();
+        try {
+            table.route(exchange, message.routingKey(), otherKeys(message), scratch.of(message), routes);
+            route = RoutingResult.of(routes);
+        } catch (MatchingLimitException e) {
+            return BrokerSession.MATCHING_LIMIT;
+        } finally {
+            scratch.of(null); // do not retain the message
+            routes.clear();
+        }
+        int size = route.size();
         if (stamp != null && size <= MAX_TARGETS) {
             entry.exchange = message.exchange();
             entry.routingKey = message.routingKey();
@@ -121,6 +132,14 @@ final class RouteCache {
             entry.allowedBy = authorizer == null ? null : authorizer.permissions();
         }
         return size;
+    }
+
+    private static long length(List<String> keys) {
+        long length = 0;
+        for (String key : keys) {
+            length += 1 + key.length();
+        }
+        return length;
     }
 
     /** All keys are routed together, because the alternate exchange applies only if none matches. */

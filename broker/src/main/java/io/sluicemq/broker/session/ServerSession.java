@@ -11,6 +11,7 @@ import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.Producer;
 import io.sluicemq.api.ProducerCredits;
 import io.sluicemq.api.SessionListener;
@@ -507,7 +508,13 @@ public final class ServerSession
     public int route(Message message) {
         int size = routeCache.find(host.table(), message, authorizer);
         lastRoute = routeCache.route();
-        if (size > 0 && lastRoute.isSelective()) {
+        boolean selective = size > 0 && lastRoute.isSelective();
+        if (size == MATCHING_LIMIT || selective && lastRoute.filterCost(message) > MessageFilter.MAX_COST) {
+            context.metrics.limitExceeded("message to exchange '" + message.exchange() + "' in vhost '" + host.name()
+                    + "' over the matching work limit, published by " + this);
+            return MATCHING_LIMIT;
+        }
+        if (selective) {
             lastRoute = lastRoute.forMessage(message, spec.identity());
             return lastRoute.size();
         }

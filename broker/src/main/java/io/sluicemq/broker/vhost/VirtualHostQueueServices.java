@@ -184,6 +184,11 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
     }
 
     @Override
+    public void onLimitExceeded(String details) {
+        context.metrics.limitExceeded(details);
+    }
+
+    @Override
     public void onSlowEnded(SlowConsumerEvent consumer, SlowConsumerEvent.EndReason end) {
         context.counters.slowConsumers--;
         context.metrics.slowConsumers.ended(consumer, end);

@@ -9,6 +9,9 @@ public interface QueueMetricsRecorder {
 
     void onAcknowledged();
 
+    /** Counts and audits work that the queue refused because of a limit. */
+    void onLimitExceeded(String details);
+
     /** Counts a message that was dropped instead of dead-lettered. */
     void onDropped(DeadLetterEvent.Reason reason);
 

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue.dispatch;
 
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFilter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.consumer.MessageGroups;
@@ -17,8 +18,10 @@ import io.sluicemq.broker.queue.paging.PagedEntryMapper;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.BiPredicate;
+import java.util.function.BooleanSupplier;
 
 /**
  * Finds messages for filtering consumers and browsers, first in memory, then by reading paged messages in batches.
@@ -33,6 +36,10 @@ final class SelectorScanner {
     private static final int MAX_BATCH = 1024;
     /** Resident messages examined per loop iteration, so that other work is not delayed. */
     private static final int MAX_SCANNED = 4096;
+    /** The {@link MessageFilter#cost} after which scanning continues in a later loop iteration. */
+    private static final long MAX_WORK = 4 << 20;
+    /** Cheaper evaluations are bounded by their number alone, so that ordinary selectors cause no extra yields. */
+    private static final long MIN_COUNTED_COST = MAX_WORK / MAX_SCANNED;
 
     private final QueueContext queue;
     private final Dispatcher dispatcher;
@@ -41,9 +48,12 @@ final class SelectorScanner {
     private final QueuePager pager;
     private final PagedEntryMapper mapper;
     private final BiPredicate<QueueConsumer, QueueEntry> accepts;
+    private final BooleanSupplier mustYield = this::mustYield;
     private final List<QueueConsumer> waiting = new ArrayList<>(0);
     private List<QueueConsumer> yielded = new ArrayList<>(0);
     private int scanBudget = MAX_SCANNED;
+    /** The cost of the selectors evaluated since the last yield or read. */
+    private long work;
     /** The batch being read or offered; null if none. */
     private ScanBatch batch;
     private long reads;
@@ -57,7 +67,24 @@ final class SelectorScanner {
         this.loop = queue.loop();
         this.pager = pager;
         this.mapper = mapper;
-        this.accepts = groups::accepts;
+        this.accepts = (consumer, entry) -> {
+            charge(consumer, entry);
+            return groups.accepts(consumer, entry);
+        };
+    }
+
+    private void charge(QueueConsumer consumer, QueueEntry entry) {
+        long cost = consumer.filterCost(entry);
+        if (cost > MessageFilter.MAX_COST) {
+            queue.metrics().onLimitExceeded("selector of consumer '" + consumer.spec().tag() + "' on " + queue
+                    + " over the matching work limit; the consumer skips the message");
+        } else if (cost >= MIN_COUNTED_COST) {
+            work += cost;
+        }
+    }
+
+    private boolean mustYield() {
+        return work >= MAX_WORK;
     }
 
     /** Returns the next resident match; null if there is none or the consumer must first await a read. */
@@ -69,9 +96,13 @@ final class SelectorScanner {
             if (entry != null || cursor.awaitsRead()) {
                 return entry;
             }
+            if (mustYield()) {
+                yieldScan(consumer);
+                return null;
+            }
             ResidentMessageList residents = ready.residents(level);
             if (residents != null) {
-                entry = residents.firstFor(consumer, accepts, cursor.position(level), scanBudget);
+                entry = residents.firstFor(consumer, accepts, cursor.position(level), scanBudget, mustYield);
                 scanBudget -= residents.scanned();
                 if (entry != null) {
                     return entry;
@@ -111,6 +142,10 @@ final class SelectorScanner {
         List<QueueConsumer> all = yielded;
         yielded = new ArrayList<>(0);
         scanBudget = MAX_SCANNED;
+        if (mustYield()) {
+            Collections.rotate(all, -1); // or the first consumer would use the whole budget every time
+        }
+        work = 0;
         for (QueueConsumer consumer : all) {
             consumer.cursor().yielded = false;
             dispatcher.offer(consumer);
@@ -131,7 +166,7 @@ final class SelectorScanner {
 
     private QueueEntry nextRequeued(QueueConsumer consumer, ConsumerCursor cursor, int level) {
         long sequence = cursor.firstRequeued(level);
-        while (sequence != Long.MAX_VALUE) {
+        while (sequence != Long.MAX_VALUE && !mustYield()) {
             QueueEntry entry = ready.find(level, sequence);
             if (entry != null && accepts.test(consumer, entry)) {
                 return entry;
@@ -187,6 +222,9 @@ final class SelectorScanner {
             QueueConsumer consumer = consumers.roundRobin(i);
             if (!isCaughtUp(consumer, level, entry.sequence) || isOutranked(consumer, receiver)) {
                 continue;
+            }
+            if (mustYield()) {
+                return null; // the consumers read the message later
             }
             if (!accepts.test(consumer, entry)) {
                 consumer.cursor().markScanned(level, entry.sequence);
@@ -344,9 +382,10 @@ final class SelectorScanner {
 
         /** Offers the messages in order to every consumer whose cursor has reached them. */
         private void offer() {
+            work = 0;
             int next = 0;
             boolean proceed = true;
-            for (int i = 0; i < count && proceed && sequences[i] <= end; i++) {
+            for (int i = 0; i < count && proceed && sequences[i] <= end && !mustYield(); i++) {
                 boolean wasRead = locations[i] != PagedIndex.IN_MEMORY;
                 if (wasRead && next == messages.size()) {
                     break;
@@ -376,6 +415,9 @@ final class SelectorScanner {
                 QueueConsumer consumer = waiting.get(i);
                 if (!isAt(consumer, sequence) || isOutranked(consumer, receiver)) {
                     continue;
+                }
+                if (mustYield() && consumer != reader) {
+                    continue; // the batch ends with this message, so the consumer's cursor cannot pass it
                 }
                 if (expired || !accepts.test(consumer, probe)) {
                     consumer.cursor().markScanned(level, sequence);

@@ -4,6 +4,7 @@ import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFilter;
 import io.sluicemq.base.Loop;
 
 /**
@@ -116,11 +117,17 @@ public final class QueueConsumer {
         return spec.noLocal() || refusals > 0 || spec.filter() != null || spec.browseOnly();
     }
 
-    /** Applies no-local, the selector and undeliverable-here marks. */
+    /** Returns the selector's {@link MessageFilter#cost}, or 0 without a selector. */
+    public long filterCost(QueueEntry entry) {
+        return spec.filter() == null ? 0 : spec.filter().cost(entry.message);
+    }
+
+    /** Applies no-local, the selector and undeliverable-here marks. A selector over the work limit does not match. */
     public boolean matches(QueueEntry entry) {
         Message message = entry.message;
         return (!spec.noLocal() || message.publisher() != client)
-                && (spec.filter() == null || spec.filter().matches(message))
+                && (spec.filter() == null || filterCost(entry) <= MessageFilter.MAX_COST
+                        && spec.filter().matches(message))
                 && !entry.isRefusedBy(this);
     }
 

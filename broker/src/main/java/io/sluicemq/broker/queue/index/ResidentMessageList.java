@@ -7,6 +7,7 @@ import java.util.Collections;
 import java.util.Iterator;
 import java.util.TreeMap;
 import java.util.function.BiPredicate;
+import java.util.function.BooleanSupplier;
 
 /**
  * The in-memory ready messages of one priority level, in sequence order. New entries go into a ring buffer, requeued
@@ -78,9 +79,13 @@ public final class ResidentMessageList {
         return null;
     }
 
-    /** Returns the first entry at or after {@code from} that the consumer accepts; null after {@code max} misses. */
+    /**
+     * Returns the first entry at or after {@code from} that the consumer accepts; null after {@code max} misses or once
+     * {@code mustYield} is true.
+     */
     public QueueEntry firstFor(
-            QueueConsumer consumer, BiPredicate<QueueConsumer, QueueEntry> accepts, long from, int max) {
+            QueueConsumer consumer, BiPredicate<QueueConsumer, QueueEntry> accepts, long from, int max,
+            BooleanSupplier mustYield) {
         scanned = 0;
         stoppedAt = Long.MAX_VALUE;
         Iterator<QueueEntry> iterator = requeued == null || requeued.isEmpty()
@@ -99,7 +104,7 @@ public final class ResidentMessageList {
             if (entry == null) {
                 return null;
             }
-            if (scanned == max) {
+            if (scanned == max || mustYield.getAsBoolean()) {
                 stoppedAt = entry.sequence;
                 return null;
             }

@@ -340,6 +340,8 @@ final class ChannelPublishHandler {
                             + Amqp091ErrorMapper.describe(Kind.EXCHANGE, message.exchange(), connection.virtualHost()));
             case BrokerSession.NO_ACCESS ->
                 channel.fail(Amqp091ErrorMapper.of(accessError(message), MethodId.BASIC_PUBLISH));
+            case BrokerSession.MATCHING_LIMIT ->
+                fail(ReplyCode.PRECONDITION_FAILED, BrokerSession.MATCHING_LIMIT_REASON);
             default -> unroutable(message, transaction);
         }
     }

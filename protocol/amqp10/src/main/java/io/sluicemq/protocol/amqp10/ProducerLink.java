@@ -585,6 +585,8 @@ final class ProducerLink extends Amqp10Link {
             }
         } else if (reached == 0 && to.unroutable() == PublishDestination.UnroutableOutcome.RELEASED) {
             release(received, transaction, to);
+        } else if (reached == BrokerSession.MATCHING_LIMIT) {
+            reject(received, transaction, AmqpError.RESOURCE_LIMIT_EXCEEDED, BrokerSession.MATCHING_LIMIT_REASON);
         } else if (reached == BrokerSession.NO_ACCESS) {
             BrokerError refusal = client.checkPublishAccess(to.exchange(), key);
             Amqp10Error error = refusal == null
