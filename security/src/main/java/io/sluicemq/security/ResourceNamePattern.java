@@ -2,6 +2,7 @@ package io.sluicemq.security;
 
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
+import io.sluicemq.base.RegexComplexity;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -13,7 +14,7 @@ import java.util.stream.Collectors;
  * <li>{@value #REGEX} followed by an RE2 expression, which is unanchored by default as in RabbitMQ.
  * </ul>
  *
- * <p>Matching time is bounded by the pattern length times the name length.
+ * <p>Matching time is bounded by the size of the compiled pattern times the name length.
  */
 public final class ResourceNamePattern {
 
@@ -22,6 +23,11 @@ public final class ResourceNamePattern {
 
     /** The maximum pattern length in characters. */
     public static final int MAX_LENGTH = 1_000;
+
+    /** Bounds the memory that compiling a regular expression needs. */
+    private static final int MAX_EXPANDED_LENGTH = 250_000;
+    /** Bounds the work per character of a name. */
+    private static final int MAX_PROGRAM_SIZE = 4_000;
 
     private static final String ANY_WORD = "*";
     private static final String ANY_WORDS = "#";
@@ -53,8 +59,7 @@ public final class ResourceNamePattern {
         }
         if (text.startsWith(REGEX)) {
             try {
-                return new ResourceNamePattern(text, null,
-                        Pattern.compile(text.substring(REGEX.length()), Pattern.DOTALL));
+                return new ResourceNamePattern(text, null, compile(text));
             } catch (PatternSyntaxException e) {
                 throw new IllegalArgumentException("'" + text + "' is not a valid RE2 regular expression (lookaround"
                         + " and backreferences are unsupported): " + e.getDescription(), e);
@@ -68,6 +73,17 @@ public final class ResourceNamePattern {
             }
         }
         return new ResourceNamePattern(text, words, null);
+    }
+
+    private static Pattern compile(String text) {
+        String regex = text.substring(REGEX.length());
+        if (RegexComplexity.repetitions(regex) * regex.length() <= MAX_EXPANDED_LENGTH) {
+            Pattern pattern = Pattern.compile(regex, Pattern.DOTALL);
+            if (pattern.programSize() <= MAX_PROGRAM_SIZE) {
+                return pattern;
+            }
+        }
+        throw new IllegalArgumentException("'" + text + "' is too complex: use smaller repetition counts");
     }
 
     private static String validateWord(String word, String previous) {

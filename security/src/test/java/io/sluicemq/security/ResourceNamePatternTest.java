@@ -21,6 +21,14 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class ResourceNamePatternTest {
 
+    @Test
+    void shouldRejectExpressionsThatExpandTooMuch() {
+        assertThat(ResourceNamePattern.of("regex:^[a-z]{1,255}(-[0-9a-f]{4}){2}$").matches("q-00ff-1234")).isTrue();
+        for (String regex : List.of("regex:((a{1000}){1000}){1000}", "regex:(a{100}){100}")) {
+            assertThatThrownBy(() -> ResourceNamePattern.of(regex)).hasMessageContaining("too complex");
+        }
+    }
+
     @ParameterizedTest
     @CsvSource({
         "orders, orders, true",

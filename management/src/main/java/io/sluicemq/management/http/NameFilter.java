@@ -1,8 +1,8 @@
 package io.sluicemq.management.http;
 
-import com.google.re2j.Matcher;
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
+import io.sluicemq.base.RegexComplexity;
 import java.util.Locale;
 import java.util.function.Predicate;
 
@@ -14,9 +14,6 @@ final class NameFilter {
 
     /** Bounds the work per character and the matcher's recursion depth. */
     private static final int MAX_PROGRAM_SIZE = 1000;
-
-    /** A counted repetition. Group 1 is set if its operand may contain another; group 2 is the largest count. */
-    private static final Pattern REPETITION = Pattern.compile("(\\)|\\\\E)?\\{(?:\\d+,)?(\\d+),?}");
 
     private NameFilter() {}
 
@@ -38,7 +35,7 @@ final class NameFilter {
             throw ApiException.badRequest("regular expression exceeds " + MAX_EXPRESSION_LENGTH + " characters");
         }
         try {
-            if (repetitions(regex) <= MAX_REPETITIONS) {
+            if (RegexComplexity.repetitions(regex) <= MAX_REPETITIONS) {
                 Pattern pattern = Pattern.compile(regex);
                 if (pattern.programSize() <= MAX_PROGRAM_SIZE) {
                     return pattern;
@@ -48,15 +45,5 @@ final class NameFilter {
             throw ApiException.badRequest("invalid regular expression: " + e.getDescription());
         }
         throw ApiException.badRequest("regular expression is too complex; use smaller repetition counts");
-    }
-
-    /** Returns an upper bound. RE2/J expands repetitions when compiling, so nested ones could exhaust the heap. */
-    private static double repetitions(String regex) {
-        double bound = 1;
-        for (Matcher repetition = REPETITION.matcher(regex); repetition.find();) {
-            double count = Math.max(1, Double.parseDouble(repetition.group(2)));
-            bound = repetition.group(1) == null ? Math.max(bound, count) : bound * count;
-        }
-        return bound;
     }
 }
