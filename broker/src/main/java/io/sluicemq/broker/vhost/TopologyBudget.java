@@ -24,7 +24,7 @@ final class TopologyBudget {
     private static final int QUEUE_BYTES = 4096;
     private static final long PRIORITY_LEVEL_BYTES = 128;
     /** The densest syntax tree has a node and a string for every two characters. */
-    private static final long SELECTOR_CHARACTER_BYTES = 40;
+    private static final long SELECTOR_CHARACTER_BYTES = 64;
 
     private final Quota memory;
     /** Bytes taken from the reserve, by connection. The keys are weak so that closed connections are not retained. */
