@@ -4,6 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /** A protocol's view of a network connection, owned by the connection's event loop. */
 @LoopOwned
@@ -65,6 +66,11 @@ public interface TransportConnection {
     /** Returns the bytes sent, excluding TLS overhead; 0 if not counted. */
     default long sentBytes() {
         return 0;
+    }
+
+    /** Returns the TLS or socket error that closed an outbound connection, or null. */
+    default @Nullable String failure() {
+        return null;
     }
 
     /** Returns the connection name, such as {@code 127.0.0.1:50123 -> 127.0.0.1:5672}. */

@@ -9,8 +9,11 @@ import org.jspecify.annotations.Nullable;
  * An immutable snapshot of a user's permissions in all virtual hosts.
  *
  * @param fallback the permissions in unlisted virtual hosts; null denies access to them
+ * @param link whether the user may act as a broker: send link policies, message paths and other users' IDs
+ * @param monitor whether the user has an admin role, and may therefore learn about other users' consumers
  */
-public record UserAccess(Map<String, VirtualHostPermissions> byVirtualHost, @Nullable VirtualHostPermissions fallback) {
+public record UserAccess(
+        Map<String, VirtualHostPermissions> byVirtualHost, @Nullable VirtualHostPermissions fallback, boolean link, boolean monitor) {
 
     public static final UserAccess ALL = new UserAccess(Map.of(), VirtualHostPermissions.ALL);
 
@@ -18,6 +21,18 @@ public record UserAccess(Map<String, VirtualHostPermissions> byVirtualHost, @Nul
 
     public UserAccess {
         byVirtualHost = Map.copyOf(byVirtualHost);
+    }
+
+    public UserAccess(Map<String, VirtualHostPermissions> byVirtualHost, @Nullable VirtualHostPermissions fallback) {
+        this(byVirtualHost, fallback, false, false);
+    }
+
+    public UserAccess withLink(boolean allowed) {
+        return new UserAccess(byVirtualHost, fallback, allowed, monitor);
+    }
+
+    public UserAccess withMonitor(boolean allowed) {
+        return new UserAccess(byVirtualHost, fallback, link, allowed);
     }
 
     /** Grants all permissions in the given virtual hosts and denies access to all others. */
