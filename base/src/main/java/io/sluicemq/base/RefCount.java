@@ -11,6 +11,11 @@ public final class RefCount {
         this.count = new AtomicInteger(count);
     }
 
+    /** Returns the number of references that have not been released. */
+    public int count() {
+        return count.get();
+    }
+
     /** Releases one reference and returns whether it was the last. */
     public boolean release() {
         return count.decrementAndGet() == 0;

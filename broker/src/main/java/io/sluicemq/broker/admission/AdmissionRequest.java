@@ -21,10 +21,10 @@ public abstract class AdmissionRequest {
 
     private QueueProxy[] targets;
     /** Exchange accounts, which are charged once per message in addition to the queues. */
-    private final CapacityAccount[] exchanges;
-    private boolean[] reserved = {};
+    final CapacityAccount[] exchanges;
+    boolean[] reserved = {};
     /** Gates that already served this request. Without this it could move between several gates forever. */
-    private Set<CapacityAccount> servedGates = Set.of();
+    Set<CapacityAccount> servedGates = Set.of();
     private long seq;
     private long sinceNanos;
 
@@ -109,13 +109,22 @@ public abstract class AdmissionRequest {
         return messagesIn(target.queue().account());
     }
 
-    /** The most bytes that the request could use if the gate granted them. */
-    protected long wantedBytes(CapacityAccount account) {
+    /** The bytes that must be free in the account for the request to be admitted. */
+    long neededBytes(CapacityAccount account) {
         return bytesIn(account);
     }
 
-    protected long wantedMessages(CapacityAccount account) {
+    long neededMessages(CapacityAccount account) {
         return messagesIn(account);
+    }
+
+    /** The most bytes that the request could use if the gate granted them. */
+    protected long wantedBytes(CapacityAccount account) {
+        return neededBytes(account);
+    }
+
+    protected long wantedMessages(CapacityAccount account) {
+        return neededMessages(account);
     }
 
     /** The number of parked messages that this request counts as. */
@@ -192,7 +201,7 @@ public abstract class AdmissionRequest {
     }
 
     /** Undoes {@link #reserve}. */
-    public final void release(Loop here, CapacityAccount.Grant pool) {
+    public void release(Loop here, CapacityAccount.Grant pool) {
         for (int i = 0; i < targets.length; i++) {
             if (reserved[i]) {
                 targets[i].queue().account().unreserve(here, bytes(i), messages(i), pool);

@@ -125,7 +125,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         account = full;
         long[] demand = waitQueue.demand(this, full);
         CapacityRequest next = new CapacityRequest(
-                full, this, loop, admission.isInternal(), request.bytesIn(full), request.messagesIn(full),
+                full, this, loop, admission.isInternal(), request.neededBytes(full), request.neededMessages(full),
                 demand[0], demand[1], request.sinceNanos(), full.limits());
         ticket = next;
         scheduleTimeout();

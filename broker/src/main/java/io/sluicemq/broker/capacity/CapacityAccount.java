@@ -269,7 +269,8 @@ public final class CapacityAccount {
         }
     }
 
-    private boolean take(Loop loop, long bytes, long messages, Grant grant, Set<CapacityAccount> servedBy) {
+    /** Like {@link #reserve}, but ignores the parent; returns whether it succeeded. */
+    public boolean take(Loop loop, long bytes, long messages, Grant grant, Set<CapacityAccount> servedBy) {
         if (grant != null && grant.account == this) {
             return grant.take(bytes, messages);
         }
@@ -283,7 +284,8 @@ public final class CapacityAccount {
         return attempt == BoundedUsage.AcquireResult.ACQUIRED;
     }
 
-    private void refund(Loop loop, long bytes, long messages, Grant grant) {
+    /** Reverses {@link #take}; pass the same grant. */
+    public void refund(Loop loop, long bytes, long messages, Grant grant) {
         if (grant != null && grant.account == this) {
             grant.put(bytes, messages);
         } else {

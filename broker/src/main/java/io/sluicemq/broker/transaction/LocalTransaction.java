@@ -10,7 +10,7 @@ import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
-import io.sluicemq.broker.admission.AdmissionRequest;
+import io.sluicemq.broker.admission.NetAdmissionRequest;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -166,7 +166,7 @@ public final class LocalTransaction implements Transaction {
         return "transaction";
     }
 
-    private final class CommitRequest extends AdmissionRequest {
+    private final class CommitRequest extends NetAdmissionRequest {
 
         private final List<PendingPublish> all;
         private final Map<QueueProxy, QueueBatch> batches;
@@ -190,6 +190,20 @@ public final class LocalTransaction implements Transaction {
             this.acks = acks;
             this.callback = callback;
             this.exchanges = exchanges;
+        }
+
+        @Override
+        protected List<QueueEntry> removedEntries() {
+            List<QueueEntry> entries = new ArrayList<>();
+            for (PendingSettlement settlement : acks) {
+                for (Delivery delivery : settlement.deliveries()) {
+                    if (settlement.outcome() == Delivery.Outcome.ACCEPTED
+                            && delivery.origin() instanceof QueueEntry entry) {
+                        entries.add(entry);
+                    }
+                }
+            }
+            return entries;
         }
 
         @Override
@@ -487,6 +501,7 @@ public final class LocalTransaction implements Transaction {
         }
 
         private void apply() {
+            request.transferCapacity(here.loop);
             for (QueueBatch share : batches.values()) {
                 here.counters.published += share.publishes.size();
             }

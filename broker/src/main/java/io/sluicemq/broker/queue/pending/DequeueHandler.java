@@ -61,7 +61,13 @@ public final class DequeueHandler {
      */
     public void remove(QueueEntry entry, boolean recorded, Completion completion) {
         markRemoved(entry);
-        release(entry.message);
+        if (!entry.capacityTransferred) {
+            account.release(loop, entry.message.sizeBytes(), 1);
+        }
+        if (entry.message.charge() != null) {
+            entry.message.charge().onRemoved(loop);
+        }
+        releaseMemory(entry.message);
         removeFromJournal(entry.position, entry.share, recorded, completion);
     }
 

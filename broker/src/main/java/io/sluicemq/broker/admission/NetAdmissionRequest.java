@@ -1,0 +1,155 @@
+package io.sluicemq.broker.admission;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.ExchangeUsageCharge;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * A request that also removes messages, and therefore reserves only its net growth in each account. The capacity of the
+ * removed messages is transferred to the new ones without being released, so no other producer can take it and no
+ * account exceeds its limit.
+ */
+public abstract class NetAdmissionRequest extends AdmissionRequest {
+
+    /** The change in one account's usage; either amount may be negative. */
+    private static final class Change {
+        private long bytes;
+        private long messages;
+        private boolean removes;
+        private boolean taken;
+
+        long neededBytes() {
+            return Math.max(0, bytes);
+        }
+
+        long neededMessages() {
+            return Math.max(0, messages);
+        }
+    }
+
+    private final Map<CapacityAccount, Change> changes = new LinkedHashMap<>(0);
+    private final List<QueueEntry> transferredEntries = new ArrayList<>();
+    private final List<ExchangeUsageCharge> transferredCharges = new ArrayList<>();
+
+    protected NetAdmissionRequest(QueueProxy[] targets, CapacityAccount... exchanges) {
+        super(targets, exchanges);
+    }
+
+    /** The unacknowledged entries that the request removes when it is applied. */
+    protected abstract List<QueueEntry> removedEntries();
+
+    @Override
+    protected final CapacityAccount reserve(Loop here, CapacityAccount.Grant pool) {
+        computeChanges();
+        for (Map.Entry<CapacityAccount, Change> each : changes.entrySet()) {
+            CapacityAccount account = each.getKey();
+            Change change = each.getValue();
+            if (change.bytes > 0 || change.messages > 0) {
+                // Blocked producers may be waiting for this consumer, so it must not wait behind them.
+                Set<CapacityAccount> bypassed = change.removes ? Set.of(account) : servedGates;
+                change.taken = account.take(here, change.neededBytes(), change.neededMessages(), pool, bypassed);
+                if (!change.taken) {
+                    release(here, pool);
+                    return account;
+                }
+            }
+        }
+        return null;
+    }
+
+    /** Runs for every attempt, because limits change and the drop policy removes targets. */
+    private void computeChanges() {
+        changes.clear();
+        transferredEntries.clear();
+        transferredCharges.clear();
+        for (CapacityAccount exchange : exchanges) {
+            if (isChargedTo(exchange)) {
+                add(exchange, exchangeBytes(exchange), exchangeMessages(exchange));
+            }
+        }
+        reserved = new boolean[targets().length];
+        for (int i = 0; i < reserved.length; i++) {
+            CapacityAccount account = targets()[i].queue().account();
+            reserved[i] = account.isLimited();
+            if (reserved[i]) {
+                add(account, bytes(i), messages(i));
+            }
+        }
+        if (!changes.isEmpty()) {
+            subtractRemovedEntries();
+        }
+    }
+
+    private void subtractRemovedEntries() {
+        Map<ExchangeUsageCharge, Integer> removedCopies = new LinkedHashMap<>();
+        for (QueueEntry entry : removedEntries()) {
+            CapacityAccount account = ((QueueContext) entry.queue).account();
+            if (changes.containsKey(account) || changes.containsKey(account.parent())) {
+                add(account, -entry.message.sizeBytes(), -1);
+                transferredEntries.add(entry);
+            }
+            if (entry.message.charge() instanceof ExchangeUsageCharge charge
+                    && changes.containsKey(charge.account())) {
+                removedCopies.merge(charge, 1, Integer::sum);
+            }
+        }
+        removedCopies.forEach((charge, copies) -> {
+            if (charge.remainingQueues() == copies) {
+                add(charge.account(), -charge.remainingBytes(), -1);
+                transferredCharges.add(charge);
+            }
+        });
+    }
+
+    private void add(CapacityAccount account, long bytes, long messages) {
+        Change change = changes.computeIfAbsent(account, key -> new Change());
+        change.bytes += bytes;
+        change.messages += messages;
+        change.removes |= messages < 0;
+        if (account.parent() != null) {
+            add(account.parent(), bytes, messages);
+        }
+    }
+
+    @Override
+    final long neededBytes(CapacityAccount account) {
+        return changes.get(account).neededBytes();
+    }
+
+    @Override
+    final long neededMessages(CapacityAccount account) {
+        return changes.get(account).neededMessages();
+    }
+
+    @Override
+    public final void release(Loop here, CapacityAccount.Grant pool) {
+        changes.forEach((account, change) -> {
+            if (change.taken) {
+                change.taken = false;
+                account.refund(here, change.neededBytes(), change.neededMessages(), pool);
+            }
+        });
+    }
+
+    /**
+     * Takes over the capacity of the removed entries and releases the surplus. Call once the admitted request can no
+     * longer fail, before its messages are enqueued and the entries are settled.
+     */
+    public final void transferCapacity(Loop here) {
+        transferredEntries.forEach(entry -> entry.capacityTransferred = true);
+        transferredCharges.forEach(ExchangeUsageCharge::markTransferred);
+        changes.forEach((account, change) -> {
+            if (change.bytes < 0 || change.messages < 0) {
+                account.refund(here, Math.max(0, -change.bytes), Math.max(0, -change.messages), null);
+            }
+        });
+    }
+}

@@ -1,0 +1,119 @@
+package io.sluicemq.broker.engine;
+
+import static io.sluicemq.broker.engine.TestBroker.message;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.capacity.AddressLimits;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.capacity.AddressSettings.Rule;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.config.BrokerConfig;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.session.ServerSession;
+import io.sluicemq.broker.vhost.VirtualHost;
+import io.sluicemq.testkit.ManualLoopGroup;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A commit needs only its net growth in the account of a queue, an exchange or a virtual host. */
+@ParameterizedClass
+@ValueSource(strings = {"q", "amq.fanout", "/"})
+class CommitCapacityTest {
+
+    private final TestClient worker;
+    private final TestClient producer;
+    private final CapacityAccount account;
+
+    CommitCapacityTest(String limited) {
+        BrokerConfig config = new BrokerConfig(List.of("/"), 1L << 40, () -> "n");
+        AddressLimits limits = new AddressLimits(
+                AddressLimits.NONE, 2, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE, false);
+        Rule rule = new Rule(limited, null, 2L, AddressFullPolicy.BLOCK, null, null, null, null);
+        config = limited.equals("/")
+                ? config.withVirtualHostLimits(Map.of("/", limits))
+                : config.withAddressSettings(new AddressSettings(List.of(rule)));
+        TestBroker broker = new TestBroker(new ManualLoopGroup(2), config, null, state -> {});
+        producer = broker.connect(0);
+        worker = broker.connect(1);
+        producer.declares("q", Map.of());
+        producer.binds("amq.fanout", "q");
+        publish("a").result();
+        publish("b").result();
+        VirtualHost host = ((ServerSession) producer.client).host();
+        CapacityAccount queue = host.table().queue("q").queue().account();
+        account = switch (limited) {
+            case "q" -> queue;
+            case "/" -> queue.parent();
+            default -> host.exchangeAccount(limited);
+        };
+    }
+
+    private RecordingCallback<Void> publish(String text) {
+        return producer.publishesConfirmed(message("amq.fanout", "", text));
+    }
+
+    private RecordingCallback<Void> commit(List<Delivery> acknowledged, String... texts) {
+        return worker.asks(reply -> {
+            BrokerSession.Transaction transaction = worker.client.beginTransaction();
+            transaction.settle(acknowledged, Outcome.ACCEPTED);
+            for (String text : texts) {
+                transaction.publish(message("amq.fanout", "", text));
+            }
+            transaction.commit(reply);
+        });
+    }
+
+    private void assertDrains(String... texts) {
+        for (String text : texts) {
+            Delivery delivery = worker.gets("q");
+            assertThat(TestBroker.text(delivery)).isEqualTo(text);
+            worker.settles(delivery, Outcome.ACCEPTED);
+        }
+        assertThat(account.usedBytes()).isZero();
+        assertThat(account.usedMessages()).isZero();
+    }
+
+    @Test
+    void shouldReplaceMessagesInAFullAccountAheadOfBlockedProducers() {
+        RecordingCallback<Void> blocked = publish("blocked");
+        commit(List.of(worker.gets("q")), "c").result();
+        commit(List.of(worker.gets("q")), "longer").result();
+        assertThat(blocked.done).isFalse();
+        assertThat(account.usedMessages()).isEqualTo(2);
+        assertDrains("c", "longer", "blocked");
+    }
+
+    @Test
+    void shouldReleaseTheSurplus() {
+        RecordingCallback<Void> blocked = publish("blocked");
+        commit(List.of(worker.gets("q"), worker.gets("q")), "c").result();
+        assertThat(blocked.done).isTrue();
+        assertDrains("c", "blocked");
+    }
+
+    @Test
+    void shouldWaitOnlyForTheGrowth() {
+        RecordingCallback<Void> commit = commit(List.of(worker.gets("q")), "c", "d");
+        assertThat(commit.done).isFalse();
+        producer.settles(producer.gets("q"), Outcome.ACCEPTED);
+        commit.result();
+        assertDrains("c", "d");
+    }
+
+    @Test
+    void shouldRejectMoreMessagesThanTheLimitAndTransferNothing() {
+        Delivery first = worker.gets("q");
+        assertThat(commit(List.of(first), "c", "d", "e").error()).isInstanceOf(BrokerError.AddressFull.class);
+        worker.settles(first, Outcome.ACCEPTED);
+        assertDrains("b");
+    }
+}
