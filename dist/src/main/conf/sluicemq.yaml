@@ -157,6 +157,8 @@ limits:
   #heartbeat: 60s
   # Maximum size of a message body.
   #max-message-size: 128MiB
+  # Maximum total size of the messages published in one transaction. A larger one fails at commit.
+  #max-transaction-size: 1GiB
   # Maximum memory used by messages. Above it producers are blocked; consumers are never blocked.
   #message-memory: 40%
   # Maximum memory used by queue, exchange and binding definitions. Above it new ones are refused.

@@ -39,7 +39,8 @@ public interface BrokerSession extends TopologyOperations, ProducerOperations, C
     void close(Callback<@Nullable Void> callback);
 
     /**
-     * Publishes and settlements that are applied atomically. Messages count as broker memory as soon as they are added.
+     * Publishes and settlements that are applied atomically. Messages count as broker memory until they are paged out.
+     * A transaction that grows too large is discarded, and its commit fails with {@link BrokerError.LimitReached}.
      * A transaction ends with exactly one {@link #commit} or {@link #rollback}.
      */
     interface Transaction {

@@ -22,6 +22,7 @@ import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.ListenerConfig;
 import io.sluicemq.server.config.ListenerConfigKeys;
 import io.sluicemq.server.config.ServerConfig;
+import io.sluicemq.server.config.StorageConfigKeys;
 import io.sluicemq.server.config.TlsConfig;
 import io.sluicemq.server.data.DataDirectory;
 import io.sluicemq.server.data.DataDirectoryException;
@@ -107,11 +108,20 @@ final class BrokerRuntime {
         return runtime;
     }
 
+    /** A transaction that filled the journal would block its own producer and could never end. */
+    private long maxTransactionBytes(ServerConfig config) {
+        long configured = config.limits().maxTransactionSize();
+        long storage = config.storage().maxSize();
+        boolean capped = store != null && storage != StorageConfigKeys.NO_MAX_SIZE;
+        return capped ? Math.min(configured, storage / 2) : configured;
+    }
+
     private void open(ServerConfig config) {
         openStorage(config);
         loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay());
         BrokerConfig brokerConfig = new BrokerConfig(config.virtualHosts(), config.limits().messageMemory())
                 .withFormats(ProtocolFactory.formats())
+                .withMaxTransactionBytes(maxTransactionBytes(config))
                 .withAddressSettings(config.addressSettings())
                 .withVirtualHostLimits(config.virtualHostLimits())
                 .withFilters(ProtocolFactory::selector);

@@ -99,7 +99,22 @@ public final class CompactionHandler implements CompactionListener {
 
     @Override
     public void onMoved(RecordRelocations moves) {
-        home.execute(() -> apply(moves));
+        home.execute(() -> afterBarrier(() -> apply(moves)));
+    }
+
+    /**
+     * Runs {@code task} once the work in flight between loops has arrived. A commit adds records that may be old enough
+     * to be compacted, so one of its queues can report a record before the others have received it.
+     */
+    private void afterBarrier(Runnable task) {
+        pendingLoops = contexts.length * contexts.length;
+        for (LoopContext from : contexts) {
+            home.send(from.loop, () -> {
+                for (LoopContext to : contexts) {
+                    from.loop.send(to.loop, () -> to.loop.send(home, () -> onLoopDone(task)));
+                }
+            });
+        }
     }
 
     private void apply(RecordRelocations moves) {

@@ -17,6 +17,7 @@ import java.util.function.Supplier;
  *
  * @param virtualHosts the virtual host names
  * @param memoryBudgetBytes message memory above which producers are blocked
+ * @param maxTransactionBytes the total size of the messages that one transaction may publish
  * @param names generates unguessable queue and reply address names; called on any loop
  * @param formats the message formats that the journal may contain
  * @param participant delays responses in addition to the journal; may be null
@@ -28,6 +29,7 @@ import java.util.function.Supplier;
 public record BrokerConfig(
         List<String> virtualHosts,
         long memoryBudgetBytes,
+        long maxTransactionBytes,
         Supplier<String> names,
         List<MessageFormat> formats,
         CompletionParticipant participant,
@@ -43,33 +45,38 @@ public record BrokerConfig(
 
     /** Creates a configuration without formats, limits or selectors. */
     public BrokerConfig(List<String> virtualHosts, long memoryBudgetBytes, Supplier<String> names) {
-        this(virtualHosts, memoryBudgetBytes, names, List.of(), null, AddressSettings.NONE, Map.of(), null);
+        this(virtualHosts, memoryBudgetBytes, Long.MAX_VALUE, names,
+                List.of(), null, AddressSettings.NONE, Map.of(), null);
+    }
+
+    public BrokerConfig withMaxTransactionBytes(long bytes) {
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, bytes, names, formats, participant, addressSettings,
+                virtualHostLimits, filters);
     }
 
     public BrokerConfig withFormats(List<MessageFormat> all) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, all, participant, addressSettings,
-                virtualHostLimits, filters);
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, names, all, participant,
+                addressSettings, virtualHostLimits, filters);
     }
 
     public BrokerConfig withParticipant(CompletionParticipant other) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, other, addressSettings,
-                virtualHostLimits, filters);
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, names, formats, other,
+                addressSettings, virtualHostLimits, filters);
     }
 
     public BrokerConfig withAddressSettings(AddressSettings settings) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, participant, settings,
-                virtualHostLimits,
-                filters);
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, names, formats, participant,
+                settings, virtualHostLimits, filters);
     }
 
     public BrokerConfig withVirtualHostLimits(Map<String, AddressLimits> limits) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, participant, addressSettings, limits,
-                filters);
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, names, formats, participant,
+                addressSettings, limits, filters);
     }
 
     public BrokerConfig withFilters(Function<String, MessageFilter> parser) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, names, formats, participant, addressSettings,
-                virtualHostLimits, parser);
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, names, formats, participant,
+                addressSettings, virtualHostLimits, parser);
     }
 
     /** Returns the named format, or null. */

@@ -106,17 +106,22 @@ public final class BrokerJournal implements JournalListener {
      */
     public long pageOut(Message message, long queueId) {
         pagedFor[0] = queueId;
+        return pageOut(message, pagedFor);
+    }
+
+    /** Pages out a message for several queues, each of which releases its own {@link #lastShare}. */
+    public long pageOut(Message message, long[] queueIds) {
         byte[] encodedNames = names(message);
-        int length = MessageRecord.length(message, encodedNames, 1);
+        int length = MessageRecord.length(message, encodedNames, queueIds.length);
         if (length > maxRecordBytes()) {
             return TOO_LARGE;
         }
         // Preserve the message's age; expiry is not computed from this record.
         long published = message.publishedMillis() == 0 ? loop.currentTimeMillis() : message.publishedMillis();
-        return append(JournalRecordType.PAGED, message, encodedNames, length, pagedFor, published);
+        return append(JournalRecordType.PAGED, message, encodedNames, length, queueIds, published);
     }
 
-    /** Releases a paged-out record immediately, which is safe because recovery ignores it. */
+    /** Releases a paged-out or uncommitted record immediately, which is safe because recovery ignores it. */
     public void releasePaged(long position, int share) {
         if (journal.release(position, share, 1)) {
             listener.onSegmentEmptied();
@@ -437,15 +442,14 @@ public final class BrokerJournal implements JournalListener {
         return CommitRecord.length(publishes, settlements) <= maxRecordBytes();
     }
 
-    public int maxRecordBytes() {
-        return journal.options().maxRecordBytes();
+    /** Whether one record can hold the message for this number of queues. */
+    public boolean fits(Message message, int queues) {
+        return queues <= MessageRecord.MAX_QUEUES
+                && MessageRecord.length(message, names(message), queues) <= maxRecordBytes();
     }
 
-    /** Releases a transactional message that will never be committed. */
-    public void abandon(long position, int share, int queues) {
-        if (journal.release(position, (long) share * queues, queues)) {
-            listener.onSegmentEmptied();
-        }
+    public int maxRecordBytes() {
+        return journal.options().maxRecordBytes();
     }
 
     // ---- reading

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.memory;
 
 import io.sluicemq.api.ProducerOperations.Reservation;
+import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -40,6 +41,7 @@ public final class MemoryBudget {
 
     private static final int LOG_SECONDS = 10;
 
+    private final ConcurrentCounter transactionBytes = new ConcurrentCounter();
     private final long budgetBytes;
     private final long resumeBytes;
     private final Loop home;
@@ -227,6 +229,11 @@ public final class MemoryBudget {
             boolean nowBlocking = blocking;
             home.send(memory.loop, () -> memory.onPressureChanged(nowLow, nowBlocking));
         }
+    }
+
+    /** The memory that large open transactions cannot page out. Any loop may update it. */
+    public ConcurrentCounter transactionBytes() {
+        return transactionBytes;
     }
 
     public long budgetBytes() {

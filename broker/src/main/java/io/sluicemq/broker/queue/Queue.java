@@ -31,6 +31,7 @@ import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
 import io.sluicemq.broker.queue.context.QueueMetricsRecorder;
 import io.sluicemq.broker.queue.dispatch.AckHandler;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
+import io.sluicemq.broker.queue.enqueue.CommittedMessage;
 import io.sluicemq.broker.queue.enqueue.EnqueueHandler;
 import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
 import io.sluicemq.broker.queue.enqueue.QueueLengthLimit;
@@ -496,21 +497,21 @@ public final class Queue implements QueueContext {
     }
 
     /** Sets capacity aside for {@link #enqueuePromised} or {@link #withdraw}; returns the error, or null. */
-    public BrokerError promise(List<Message> messages) {
+    public BrokerError promise(List<CommittedMessage> messages) {
         loop.assertCurrent();
         return removed ? null : overflow.promise(messages);
     }
 
     /** Cancels a {@link #promise}. */
-    public void withdraw(List<Message> messages) {
+    public void withdraw(List<CommittedMessage> messages) {
         loop.assertCurrent();
         overflow.withdraw(messages);
     }
 
-    /** Adds a transaction's messages after a {@link #promise}; the parameters are those of {@link #enqueue}. */
-    public void enqueuePromised(List<Message> messages, long[] positions, int[] shares, boolean reserved) {
+    /** Adds a transaction's messages after a {@link #promise}; {@code reserved} is as for {@link #enqueue}. */
+    public void enqueuePromised(List<CommittedMessage> messages, boolean reserved) {
         withdraw(messages);
-        enqueueHandler.enqueuePromised(messages, positions, shares, reserved);
+        enqueueHandler.enqueuePromised(messages, durable, reserved);
     }
 
     /** Adds a consumer; returns the error, or null on success. */

@@ -76,6 +76,7 @@ public final class ServerSession
     /** Admin sessions perform a single action and do not count as connections. */
     private final boolean admin;
     private final Authorizer authorizer;
+    private boolean usesNoLocal;
     private boolean closed;
     private int openChannels;
     private boolean resourcesLow;
@@ -576,10 +577,26 @@ public final class ServerSession
         return new LocalTransaction(this, context);
     }
 
+    @Override
+    public long maxTransactionBytes() {
+        return host.maxTransactionBytes();
+    }
+
+    @Override
+    public boolean isAdmin() {
+        return admin;
+    }
+
+    @Override
+    public boolean usesNoLocal() {
+        return usesNoLocal;
+    }
+
     // ---- consuming
 
     @Override
     public void subscribe(ConsumerSpec consumerSpec, ConsumerTarget target, Callback<ConsumerHandle> callback) {
+        usesNoLocal |= consumerSpec.noLocal();
         if (rejectIf(authorizer.read(consumerSpec.queue()), callback)) {
             return;
         }

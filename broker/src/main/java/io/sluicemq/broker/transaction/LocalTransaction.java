@@ -22,10 +22,10 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
-import io.sluicemq.broker.memory.MemoryBudget;
+import io.sluicemq.broker.queue.enqueue.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -39,37 +39,12 @@ public final class LocalTransaction implements Transaction {
 
     private record PendingSettlement(List<Delivery> deliveries, Delivery.Outcome outcome) {}
 
-    private static final class PendingPublish {
-        private final Message message;
-        private RoutingResult route;
-        /** The exchange's account, or null. */
-        private final CapacityAccount exchange;
-        private long position = BrokerJournal.NONE;
-        private int recordBytes;
-        private int share;
-
-        PendingPublish(Message message, RoutingResult route, CapacityAccount exchange) {
-            this.message = message;
-            this.route = route;
-            this.exchange = exchange;
-        }
-
-        void removeTarget(QueueProxy target) {
-            route = RoutingResult
-                    .of(Arrays.stream(route.targets()).filter(each -> each != target).toArray(QueueProxy[]::new));
-        }
-
-        boolean isJournaled() {
-            return message.durable() && route.isJournaled();
-        }
-    }
-
     /** The publishes routed to one queue. */
     private static final class QueueBatch {
         private final List<PendingPublish> publishes = new ArrayList<>();
 
-        List<Message> messages() {
-            return publishes.stream().map(each -> each.message).toList();
+        List<CommittedMessage> messages() {
+            return Collections.unmodifiableList(publishes);
         }
     }
 
@@ -85,20 +60,26 @@ public final class LocalTransaction implements Transaction {
 
         RoutingResult lastRoute();
 
+        long maxTransactionBytes();
+
+        boolean isAdmin();
+
+        /** Whether the session has created a consumer that must not receive the session's own messages. */
+        boolean usesNoLocal();
+
         /** Publishes immediately, outside the transaction. */
         int publish(Message message, Completion completion, Producer producer);
     }
 
     private final Owner session;
     private final LoopContext here;
-    private List<PendingPublish> publishes = new ArrayList<>();
+    private TransactionBuffer uncommitted;
     private List<PendingSettlement> settlements = new ArrayList<>();
-    private long bufferedBytes;
-    private long bufferedLargeBytes;
 
     public LocalTransaction(Owner session, LoopContext here) {
         this.here = here;
         this.session = session;
+        this.uncommitted = new TransactionBuffer(session, here);
     }
 
     @Override
@@ -110,12 +91,8 @@ public final class LocalTransaction implements Transaction {
         }
         int found = session.route(message);
         if (found > 0) {
-            bufferedBytes += message.sizeBytes();
-            bufferedLargeBytes += MemoryBudget.largePart(message.sizeBytes());
-            here.memory.charge(message.sizeBytes());
-            publishes.add(new PendingPublish(
-                    message, session.lastRoute(),
-                    session.host().multicastAccount(message.exchange(), message.routingKey())));
+            uncommitted.add(new PendingPublish(
+                    message, session.lastRoute(), session.host().multicastAccount(message.exchange(), message.routingKey())));
         }
         return found;
     }
@@ -133,32 +110,35 @@ public final class LocalTransaction implements Transaction {
         settlements.add(new PendingSettlement(List.copyOf(deliveries), outcome));
     }
 
-    private void releaseMemory() {
-        here.memory.adjust(-bufferedBytes, -bufferedLargeBytes);
-        bufferedBytes = 0;
-        bufferedLargeBytes = 0;
+    private TransactionBuffer reset() {
+        TransactionBuffer ended = uncommitted;
+        uncommitted = new TransactionBuffer(session, here);
+        settlements = new ArrayList<>();
+        return ended;
     }
 
     @Override
     public void rollback() {
-        releaseMemory();
-        publishes = new ArrayList<>();
-        settlements = new ArrayList<>();
+        reset().discard();
     }
 
     @Override
     public void commit(Callback<Void> callback) {
-        List<PendingPublish> all = publishes;
         List<PendingSettlement> acks = settlements;
-        publishes = new ArrayList<>();
-        settlements = new ArrayList<>();
+        TransactionBuffer buffer = reset();
+        if (buffer.failure() != null) {
+            callback.onFailure(buffer.failure());
+            return;
+        }
+        List<PendingPublish> all = buffer.seal();
         Map<QueueProxy, QueueBatch> batches = new LinkedHashMap<>();
         for (PendingPublish publish : all) {
             for (QueueProxy target : publish.route.targets()) {
                 batches.computeIfAbsent(target, queue -> new QueueBatch()).publishes.add(publish);
             }
         }
-        session.admission().submit(new CommitRequest(all, batches, acks, callback), this);
+        session.admission().submit(
+                new CommitRequest(buffer, all, batches, acks, callback, demandByExchange(all)), this);
     }
 
     @Override
@@ -173,18 +153,13 @@ public final class LocalTransaction implements Transaction {
         private final List<PendingSettlement> acks;
         private final Callback<Void> callback;
         private final Map<CapacityAccount, long[]> exchanges;
+        private final TransactionBuffer buffer;
 
         CommitRequest(
-                List<PendingPublish> all, Map<QueueProxy, QueueBatch> batches, List<PendingSettlement> acks,
-                Callback<Void> callback) {
-            this(all, batches, acks, callback, demandByExchange(all));
-        }
-
-        private CommitRequest(
-                List<PendingPublish> all, Map<QueueProxy, QueueBatch> batches, List<PendingSettlement> acks,
-                Callback<Void> callback,
-                Map<CapacityAccount, long[]> exchanges) {
+                TransactionBuffer buffer, List<PendingPublish> all, Map<QueueProxy, QueueBatch> batches,
+                List<PendingSettlement> acks, Callback<Void> callback, Map<CapacityAccount, long[]> exchanges) {
             super(batches.keySet().toArray(QueueProxy[]::new), exchanges.keySet().toArray(CapacityAccount[]::new));
+            this.buffer = buffer;
             this.all = all;
             this.batches = batches;
             this.acks = acks;
@@ -210,7 +185,7 @@ public final class LocalTransaction implements Transaction {
         protected long bytes(int target) {
             long bytes = 0;
             for (PendingPublish publish : batches.get(targets()[target]).publishes) {
-                bytes += publish.message.sizeBytes();
+                bytes += publish.sizeBytes();
             }
             return bytes;
         }
@@ -247,8 +222,8 @@ public final class LocalTransaction implements Transaction {
         protected void onAdmitted() {
             for (PendingPublish publish : all) {
                 if (publish.exchange != null) {
-                    publish.message.charge(new ExchangeUsageCharge(
-                            publish.exchange, publish.message.sizeBytes(), publish.route.size()));
+                    publish.charge(new ExchangeUsageCharge(
+                            publish.exchange, publish.sizeBytes(), publish.route.size()));
                 }
             }
             reserveInQueues(this);
@@ -256,7 +231,7 @@ public final class LocalTransaction implements Transaction {
 
         @Override
         protected void onRejected(BrokerError error) {
-            releaseMemory();
+            buffer.discard();
             callback.onFailure(error);
         }
 
@@ -269,7 +244,7 @@ public final class LocalTransaction implements Transaction {
 
         @Override
         protected void onCancelled() {
-            releaseMemory();
+            buffer.discard();
             here.counters.droppedUnconfirmed += all.size();
             // The failure returns the deliveries to the caller; use a separate task to avoid re-entrancy.
             here.loop.execute(() -> callback.onFailure(
@@ -283,7 +258,7 @@ public final class LocalTransaction implements Transaction {
             for (PendingPublish publish : batches.remove(queue).publishes) {
                 here.counters.droppedByPolicy++;
                 full.recordDropped();
-                publish.removeTarget(queue);
+                publish.removeTarget(queue, here.journal());
             }
             all.removeIf(publish -> publish.route.size() == 0);
             recountExchanges();
@@ -295,6 +270,7 @@ public final class LocalTransaction implements Transaction {
                 if (publish.exchange == exchange) {
                     here.counters.droppedByPolicy++;
                     exchange.recordDropped();
+                    publish.discard(here.journal());
                 }
             }
             all.removeIf(publish -> publish.exchange == exchange);
@@ -318,7 +294,7 @@ public final class LocalTransaction implements Transaction {
         for (PendingPublish publish : all) {
             if (publish.exchange != null) {
                 long[] sum = sums.computeIfAbsent(publish.exchange, account -> new long[2]);
-                sum[0] += ExchangeUsageCharge.bytes(publish.message.sizeBytes(), publish.route.size());
+                sum[0] += ExchangeUsageCharge.bytes(publish.sizeBytes(), publish.route.size());
                 sum[1]++;
             }
         }
@@ -336,7 +312,7 @@ public final class LocalTransaction implements Transaction {
                         proxy.run(here.loop, () -> proxy.queue().withdraw(request.batches.get(proxy).messages()));
                     }
                     request.release(here.loop, null);
-                    releaseMemory();
+                    request.buffer.discard();
                     request.callback.onFailure(rejection);
                 } else {
                     new CommitTask(request).start();
@@ -348,7 +324,7 @@ public final class LocalTransaction implements Transaction {
             if (!proxy.queue().options().rejectsOverflow()) {
                 continue;
             }
-            List<Message> messages = each.getValue().messages();
+            List<CommittedMessage> messages = each.getValue().messages();
             reservations.addPending();
             proxy.run(here.loop, () -> {
                 BrokerError error = proxy.queue().promise(messages);
@@ -418,26 +394,21 @@ public final class LocalTransaction implements Transaction {
         }
 
         private void finish() {
-            releaseMemory();
+            request.buffer.releaseMemory();
             apply();
         }
 
         /** Rolls back a commit whose record exceeds the maximum record size. */
         private void reject() {
             rejected = true;
-            for (PendingPublish publish : all) {
-                if (publish.position != BrokerJournal.NONE) {
-                    here.journal().abandon(publish.position, publish.share, publish.route.journaledIds().length);
-                }
-            }
             for (Map.Entry<QueueProxy, QueueBatch> each : batches.entrySet()) {
                 if (each.getKey().queue().options().rejectsOverflow()) {
-                    List<Message> messages = each.getValue().messages();
+                    List<CommittedMessage> messages = each.getValue().messages();
                     each.getKey().run(here.loop, () -> each.getKey().queue().withdraw(messages));
                 }
             }
             request.release(here.loop, null);
-            releaseMemory();
+            request.buffer.discard();
             callback.onFailure(new BrokerError.LimitReached(
                     "bytes in the record of a transaction", "commit", session.host().name(),
                     here.journal().maxRecordBytes()));
@@ -450,24 +421,14 @@ public final class LocalTransaction implements Transaction {
                 return true;
             }
             for (; next < all.size(); next++) {
-                PendingPublish publish = all.get(next);
-                if (publish.isJournaled()) {
-                    publish.position = journal.appendBody(publish.message, publish.route.journaledIds());
-                    if (publish.position == BrokerJournal.NONE) {
-                        return false;
-                    }
-                    publish.share = journal.lastShare();
-                    publish.recordBytes = journal.lastLength();
+                if (!all.get(next).appendBody(journal)) {
+                    return false;
                 }
             }
             List<CommitRecord.Publish> published = new ArrayList<>();
             for (PendingPublish publish : all) {
                 if (publish.isJournaled()) {
-                    Message message = publish.message;
-                    published.add(new CommitRecord.Publish(
-                            publish.position, publish.recordBytes, message.priority(), message.body().length,
-                            here.loop.currentTimeMillis(), message.ttlMillis(), message.notBeforeMillis(),
-                            publish.route.journaledIds()));
+                    published.add(publish.toCommitEntry(here.loop.currentTimeMillis()));
                 }
             }
             QueueUpdateRecord accepted = new QueueUpdateRecord();
@@ -507,24 +468,23 @@ public final class LocalTransaction implements Transaction {
             }
             long now = here.loop.currentTimeMillis();
             for (PendingPublish publish : all) {
-                publish.message.published(now);
+                if (publish.message() == null) {
+                    continue;
+                }
+                publish.message().published(now);
                 if (publish.route.size() > 1) {
-                    publish.message.share(publish.route.size());
-                    here.memory.charge(publish.message.sizeBytes());
+                    publish.message().share(publish.route.size());
+                    here.memory.charge(publish.sizeBytes());
                 }
             }
             for (int i = 0; i < request.targets().length; i++) {
                 QueueProxy proxy = request.targets()[i];
                 QueueBatch part = batches.get(proxy);
                 boolean reserved = request.isReserved(i);
-                List<Message> messages = part.messages();
-                boolean journaled = proxy.queue().isJournaled();
-                long[] positions = part.publishes.stream()
-                        .mapToLong(publish -> journaled ? publish.position : BrokerJournal.NONE).toArray();
-                int[] shares = part.publishes.stream().mapToInt(publish -> publish.share).toArray();
+                List<CommittedMessage> messages = part.messages();
                 done.addPending();
                 proxy.run(here.loop, () -> {
-                    proxy.queue().enqueuePromised(messages, positions, shares, reserved);
+                    proxy.queue().enqueuePromised(messages, reserved);
                     done.succeed(proxy.home().loop);
                 });
             }

@@ -351,6 +351,10 @@ public final class VirtualHost implements RoutingView {
         return config.filters();
     }
 
+    public long maxTransactionBytes() {
+        return config.maxTransactionBytes();
+    }
+
     public TopologyWriter topology() {
         return topology;
     }

@@ -53,7 +53,7 @@ class CommitCapacityTest {
         account = switch (limited) {
             case "q" -> queue;
             case "/" -> queue.parent();
-            default -> host.exchangeAccount(limited);
+            default -> host.multicastAccount(limited, "");
         };
     }
 

@@ -72,6 +72,13 @@ public final class LimitConfigKeys {
             .between(1L, 512L << 20)
             .defaultsTo(128L << 20);
 
+    public static final Option<Long> MAX_TRANSACTION_SIZE = Option.of(
+            "max-transaction-size",
+            OptionType.SIZE,
+            "Maximum total size of the messages published in one transaction. A larger one fails at commit.")
+            .atLeast(1L)
+            .defaultsTo(1L << 30);
+
     private static final int DEFAULT_MESSAGE_MEMORY_PERCENT = 40;
 
     public static final Option<Long> MESSAGE_MEMORY = Option.of(
@@ -105,6 +112,7 @@ public final class LimitConfigKeys {
             FRAME_MAX,
             HEARTBEAT,
             MAX_MESSAGE_SIZE,
+            MAX_TRANSACTION_SIZE,
             MESSAGE_MEMORY,
             TOPOLOGY_MEMORY);
 

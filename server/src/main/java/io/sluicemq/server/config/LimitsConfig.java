@@ -18,6 +18,7 @@ public record LimitsConfig(
         int frameMax,
         Duration heartbeat,
         int maxMessageSize,
+        long maxTransactionSize,
         long messageMemory,
         long topologyMemory) {
 
@@ -31,6 +32,7 @@ public record LimitsConfig(
                 Math.toIntExact(limits.get(LimitConfigKeys.FRAME_MAX)),
                 limits.get(LimitConfigKeys.HEARTBEAT),
                 Math.toIntExact(limits.get(LimitConfigKeys.MAX_MESSAGE_SIZE)),
+                limits.get(LimitConfigKeys.MAX_TRANSACTION_SIZE),
                 limits.get(LimitConfigKeys.MESSAGE_MEMORY),
                 limits.get(LimitConfigKeys.TOPOLOGY_MEMORY));
     }

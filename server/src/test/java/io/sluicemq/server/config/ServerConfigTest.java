@@ -93,6 +93,7 @@ class ServerConfigTest {
                   frame-max: 1MiB
                   heartbeat: 2m
                   max-message-size: 10MB
+                  max-transaction-size: 2MiB
                   message-memory: 25%
                 """);
 
@@ -116,8 +117,8 @@ class ServerConfigTest {
         assertThat(topologyMemory).isCloseTo(Runtime.getRuntime().maxMemory() / 5, within(100L));
         assertThat(config.limits())
                 .isEqualTo(new LimitsConfig(
-                        10, 5, Duration.ofMillis(500), 7, 65535, 1 << 20, Duration.ofMinutes(2), 10_000_000, memory,
-                        topologyMemory));
+                        10, 5, Duration.ofMillis(500), 7, 65535, 1 << 20, Duration.ofMinutes(2), 10_000_000, 2 << 20,
+                        memory, topologyMemory));
     }
 
     @Test

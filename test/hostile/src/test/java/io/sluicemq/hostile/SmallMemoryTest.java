@@ -9,6 +9,7 @@ import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import io.sluicemq.testkit.ChildJvm;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -188,13 +189,16 @@ class SmallMemoryTest {
     }
 
     @Test
-    void shouldBoundAnEndlessTransaction() throws IOException {
+    void shouldBoundAnEndlessTransaction() throws Exception {
         Amqp091HostileClient publisher = publisher();
         publisher.send(RawFrames.txSelect(1));
         publisher.expect(1, 90, 11);
-        flood(publisher, many(RawFrames.message(1, "", "q", new byte[10_000], 100_000), 100), 200);
-        awaitBlocked();
+        flood(publisher, many(RawFrames.message(1, "", "q", new byte[10_000], 100_000), 100), 200).join();
         assertMemoryBounded();
+        publisher.send(RawFrames.txCommit(1));
+        assertThat(publisher.expect(1, 20, 40).payload()).asString(StandardCharsets.ISO_8859_1)
+                .contains("bytes of memory in open transactions");
+        assertThat(broker.log()).noneMatch(line -> line.contains("Memory alarm raised"));
     }
 
     @Test

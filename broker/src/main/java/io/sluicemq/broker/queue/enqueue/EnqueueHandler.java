@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.enqueue;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCapacityCharge;
 import io.sluicemq.api.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -11,6 +12,7 @@ import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
+import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
 import io.sluicemq.broker.queue.options.QueueOptions;
@@ -60,7 +62,7 @@ public final class EnqueueHandler {
         this.throttle = throttle;
         this.rates = rates;
         this.loop = queue.loop();
-        scheduled.whenDue(this::onDue, this::onDueBatchEnd);
+        scheduled.whenDue(this::onDue, this::onBatchEnd);
     }
 
     public void enablePaging(QueuePager messages) {
@@ -89,30 +91,70 @@ public final class EnqueueHandler {
         return null;
     }
 
-    public void enqueuePromised(List<Message> messages, long[] positions, int[] shares, boolean reserved) {
-        for (int i = 0; i < messages.size(); i++) {
-            Message message = messages.get(i);
-            if (admit(message, positions[i], shares[i], reserved)) {
-                add(message, positions[i], shares[i]);
+    public void enqueuePromised(List<CommittedMessage> messages, boolean journaledQueue, boolean reserved) {
+        boolean anyPaged = false;
+        for (CommittedMessage each : messages) {
+            long location = each.location(journaledQueue);
+            int share = each.share(journaledQueue);
+            if (each.message() == null) {
+                enqueuePaged(each.metadata(), each.charge(), location, share, reserved);
+                anyPaged = true;
+            } else if (admit(each.message(), location, share, reserved)) {
+                add(each.message(), location, share);
             }
+        }
+        if (anyPaged) {
+            onBatchEnd();
+        }
+    }
+
+    /** Adds a message that is only in the journal, without reading it. */
+    private void enqueuePaged(
+            CommittedMessage.Metadata message, MessageCapacityCharge charge, long location, int share,
+            boolean reserved) {
+        boolean fits = overflow.tryCount(message.sizeBytes(), reserved);
+        if (!fits || queue.isRemoved() || isExcludedByNoLocal(message.publisher())) {
+            if (fits || reserved) {
+                dequeue.releaseAccounts(message.sizeBytes(), charge);
+            } else if (charge != null) {
+                charge.onRemoved(loop);
+            }
+            if (PagedIndex.isTransient(location)) {
+                queue.journal().releaseTransient(PagedIndex.position(location), share);
+            } else {
+                queue.journal().recordRemoval(location, share, null);
+            }
+            return;
+        }
+        rates.countIn();
+        ScheduledMessage entry = new ScheduledMessage(
+                ready.level(message.priority()), location, share, message.headerBytes(), message.bodyBytes(),
+                expiry.expiresAt(message.ttlMillis()), message.notBeforeMillis(), null, charge);
+        if (message.notBeforeMillis() > loop.currentTimeMillis()) {
+            scheduled.add(entry);
+            scheduled.startTimer();
+            queue.metrics().addScheduled(1);
+        } else {
+            pager.appendScheduled(entry);
+            pending.onAdded(entry.bodyBytes, entry.expiresAtMillis);
         }
     }
 
     /** Counts a message in the account; returns false if it is dropped instead. */
     private boolean admit(Message message, long position, int share, boolean reserved) {
-        if (!overflow.tryCount(message, reserved)) {
+        if (!overflow.tryCount(message.sizeBytes(), reserved)) {
             dequeue.releaseRejected(message, position, share, reserved);
             return false;
         }
-        if (queue.isRemoved() || isExcludedByNoLocal(message)) {
+        if (queue.isRemoved() || isExcludedByNoLocal(message.publisher())) {
             dequeue.releaseRejected(message, position, share, true);
             return false;
         }
         return true;
     }
 
-    private boolean isExcludedByNoLocal(Message message) {
-        return options.noLocal() && queue.owner() != null && message.publisher() == queue.owner();
+    private boolean isExcludedByNoLocal(Object publisher) {
+        return options.noLocal() && queue.owner() != null && publisher == queue.owner();
     }
 
     private void add(Message message, long position, int share) {
@@ -170,7 +212,7 @@ public final class EnqueueHandler {
         pending.onAdded(entry.bodyBytes, entry.expiresAtMillis);
     }
 
-    private void onDueBatchEnd() {
+    private void onBatchEnd() {
         if (!queue.isRemoved()) {
             expiry.trackPaged();
             dispatcher.dispatchNew();

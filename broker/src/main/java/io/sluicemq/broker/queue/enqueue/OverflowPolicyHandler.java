@@ -67,8 +67,8 @@ public final class OverflowPolicyHandler {
     }
 
     /** Counts an unreserved message in the account. If the ring cannot fit it, records a drop and returns false. */
-    boolean tryCount(Message message, boolean reserved) {
-        int bytes = reserved ? 0 : message.sizeBytes();
+    boolean tryCount(int sizeBytes, boolean reserved) {
+        int bytes = reserved ? 0 : sizeBytes;
         int messages = reserved ? 0 : 1;
         if (!account.overflowsWith(bytes, messages)
                 || !account.overflowsWith(bytes - ready.sizeBytes(), messages - ready.size())
@@ -80,7 +80,7 @@ public final class OverflowPolicyHandler {
         }
         queue.metrics().onDroppedByPolicy();
         account.recordDropped();
-        slowConsumers.onDropped(1, message.sizeBytes());
+        slowConsumers.onDropped(1, sizeBytes);
         return false;
     }
 
@@ -99,7 +99,7 @@ public final class OverflowPolicyHandler {
     }
 
     /** Sets capacity aside for a transaction; returns the error, or null on success. */
-    public BrokerError promise(List<Message> messages) {
+    public BrokerError promise(List<CommittedMessage> messages) {
         BrokerError rejection = rejection(messages.size(), QueueLengthLimit.bodyBytes(messages));
         if (rejection == null && limit.rejects()) {
             limit.promise(messages);
@@ -107,7 +107,7 @@ public final class OverflowPolicyHandler {
         return rejection;
     }
 
-    public void withdraw(List<Message> messages) {
+    public void withdraw(List<CommittedMessage> messages) {
         if (limit.rejects()) {
             limit.withdraw(messages);
         }

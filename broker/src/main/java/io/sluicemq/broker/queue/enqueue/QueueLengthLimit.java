@@ -1,7 +1,6 @@
 package io.sluicemq.broker.queue.enqueue;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Message;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.List;
 
@@ -34,12 +33,12 @@ public final class QueueLengthLimit {
                 || maxBodyBytes != QueueOptions.NONE && bodyBytes + promisedBodyBytes > maxBodyBytes;
     }
 
-    void promise(List<Message> messages) {
+    void promise(List<CommittedMessage> messages) {
         promisedMessages += messages.size();
         promisedBodyBytes += bodyBytes(messages);
     }
 
-    void withdraw(List<Message> messages) {
+    void withdraw(List<CommittedMessage> messages) {
         promisedMessages -= messages.size();
         promisedBodyBytes -= bodyBytes(messages);
     }
@@ -51,10 +50,10 @@ public final class QueueLengthLimit {
                 byCount ? maxMessages : maxBodyBytes);
     }
 
-    static long bodyBytes(List<Message> messages) {
+    static long bodyBytes(List<CommittedMessage> messages) {
         long bytes = 0;
-        for (Message message : messages) {
-            bytes += message.body().length;
+        for (CommittedMessage message : messages) {
+            bytes += message.metadata().bodyBytes();
         }
         return bytes;
     }

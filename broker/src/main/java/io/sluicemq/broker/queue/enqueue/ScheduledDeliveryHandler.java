@@ -146,7 +146,8 @@ public final class ScheduledDeliveryHandler {
         }
     }
 
-    private void add(ScheduledMessage entry) {
+    /** Adds an entry that is counted in the account; {@link #startTimer} must follow. */
+    void add(ScheduledMessage entry) {
         if (heap == null) {
             heap = new PriorityQueue<>();
         }

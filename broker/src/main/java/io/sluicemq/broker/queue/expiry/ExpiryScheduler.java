@@ -44,9 +44,14 @@ public final class ExpiryScheduler {
 
     /** Returns the expiry of a message arriving now, in epoch milliseconds, or {@link QueueEntry#NEVER}. */
     public long expiresAt(Message message) {
+        return expiresAt(message.ttlMillis());
+    }
+
+    /** @param ttlMillis the message's own time-to-live, or {@link Message#NO_TTL} */
+    public long expiresAt(long ttlMillis) {
         long ttl = options.messageTtlMillis();
-        if (message.ttlMillis() != Message.NO_TTL && (ttl == QueueOptions.NONE || message.ttlMillis() < ttl)) {
-            ttl = message.ttlMillis();
+        if (ttlMillis != Message.NO_TTL && (ttl == QueueOptions.NONE || ttlMillis < ttl)) {
+            ttl = ttlMillis;
         }
         return ttl == QueueOptions.NONE ? QueueEntry.NEVER : loop.currentTimeMillis() + ttl;
     }

@@ -1,0 +1,37 @@
+package io.sluicemq.broker.queue.enqueue;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCapacityCharge;
+
+/** A message that a transaction adds to its queues. It does not change after the commit, so any loop may read it. */
+public interface CommittedMessage {
+
+    /** The metadata that a queue needs to index a message without reading it; see {@link Message}. */
+    record Metadata(
+            int headerBytes, int bodyBytes, int priority, long ttlMillis, long notBeforeMillis, Object publisher) {
+
+        public static Metadata of(Message message) {
+            return new Metadata(
+                    message.header().length, message.body().length, message.priority(), message.ttlMillis(),
+                    message.notBeforeMillis(), message.publisher());
+        }
+
+        public int sizeBytes() {
+            return headerBytes + bodyBytes + Message.OVERHEAD_BYTES;
+        }
+    }
+
+    /** Returns the message, or null if it is paged out. */
+    Message message();
+
+    Metadata metadata();
+
+    /** Returns the charge to accounts other than those of its queues, or null. */
+    MessageCapacityCharge charge();
+
+    /** Returns its paged index location for a queue of this kind; transient only if the message is paged out. */
+    long location(boolean journaledQueue);
+
+    /** Returns the bytes of the record at {@link #location} that each queue accounts for. */
+    int share(boolean journaledQueue);
+}

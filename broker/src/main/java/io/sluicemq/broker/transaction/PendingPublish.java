@@ -1,0 +1,140 @@
+package io.sluicemq.broker.transaction;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.CommitRecord;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.enqueue.CommittedMessage;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import java.util.Arrays;
+
+/**
+ * An uncommitted message and its journal records: a body record for the queues in which it survives a restart and, once
+ * it is paged out, a paged record for the others. Each target has a share of one record, which it takes over at commit.
+ */
+final class PendingPublish implements CommittedMessage {
+
+    /** The exchange's account, or null. */
+    final CapacityAccount exchange;
+    RoutingResult route;
+    private final Metadata metadata;
+    private final boolean durable;
+    private Message message;
+    private MessageCapacityCharge charge;
+    private long bodyPosition = BrokerJournal.NONE;
+    private int bodyRecordBytes;
+    private int bodyShare;
+    private long pagedLocation = PagedIndex.IN_MEMORY;
+    private int pagedShare;
+
+    PendingPublish(Message message, RoutingResult route, CapacityAccount exchange) {
+        this.message = message;
+        this.metadata = Metadata.of(message);
+        this.durable = message.durable();
+        this.route = route;
+        this.exchange = exchange;
+    }
+
+    @Override
+    public Message message() {
+        return message;
+    }
+
+    @Override
+    public Metadata metadata() {
+        return metadata;
+    }
+
+    @Override
+    public MessageCapacityCharge charge() {
+        return charge;
+    }
+
+    void charge(MessageCapacityCharge value) {
+        charge = value;
+        if (message != null) {
+            message.charge(value);
+        }
+    }
+
+    @Override
+    public long location(boolean journaledQueue) {
+        return durable && journaledQueue ? bodyPosition : pagedLocation;
+    }
+
+    @Override
+    public int share(boolean journaledQueue) {
+        return durable && journaledQueue ? bodyShare : pagedShare;
+    }
+
+    int sizeBytes() {
+        return metadata.sizeBytes();
+    }
+
+    boolean isJournaled() {
+        return durable && route.isJournaled();
+    }
+
+    /** Writes the body record if it is needed and missing; returns false if the journal is full. */
+    boolean appendBody(BrokerJournal journal) {
+        if (isJournaled() && bodyPosition == BrokerJournal.NONE) {
+            bodyPosition = journal.appendBody(message, route.journaledIds());
+            if (bodyPosition == BrokerJournal.NONE) {
+                return false;
+            }
+            bodyShare = journal.lastShare();
+            bodyRecordBytes = journal.lastLength();
+        }
+        return true;
+    }
+
+    /** Removes a message that fits in a record from memory; returns false if the journal is full. */
+    boolean pageOut(BrokerJournal journal) {
+        if (!appendBody(journal)) {
+            return false;
+        }
+        long[] others = Arrays.stream(route.targets()).map(QueueProxy::queue)
+                .filter(queue -> !durable || !queue.isJournaled()).mapToLong(Queue::id).toArray();
+        if (others.length > 0) {
+            long position = journal.pageOut(message, others);
+            if (position == BrokerJournal.NONE) {
+                return false;
+            }
+            pagedLocation = position + PagedIndex.TRANSIENT;
+            pagedShare = journal.lastShare();
+        }
+        message = null;
+        return true;
+    }
+
+    CommitRecord.Publish toCommitEntry(long nowMillis) {
+        return new CommitRecord.Publish(
+                bodyPosition, bodyRecordBytes, metadata.priority(), metadata.bodyBytes(), nowMillis,
+                metadata.ttlMillis(), metadata.notBeforeMillis(), route.journaledIds());
+    }
+
+    void removeTarget(QueueProxy target, BrokerJournal journal) {
+        releaseShare(target, journal);
+        route = RoutingResult
+                .of(Arrays.stream(route.targets()).filter(each -> each != target).toArray(QueueProxy[]::new));
+    }
+
+    /** Removes all targets and releases the records. */
+    void discard(BrokerJournal journal) {
+        for (QueueProxy target : route.targets()) {
+            releaseShare(target, journal);
+        }
+        route = RoutingResult.EMPTY;
+    }
+
+    private void releaseShare(QueueProxy target, BrokerJournal journal) {
+        boolean journaled = target.queue().isJournaled();
+        if (location(journaled) >= 0) {
+            journal.releasePaged(PagedIndex.position(location(journaled)), share(journaled));
+        }
+    }
+}

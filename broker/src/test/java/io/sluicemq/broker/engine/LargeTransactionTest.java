@@ -1,0 +1,193 @@
+package io.sluicemq.broker.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.Message;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.capacity.AddressSettings.Rule;
+import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Transactions that are larger than the memory budget or than a limit. */
+class LargeTransactionTest {
+
+    private static final int BUDGET = 256 << 10;
+    private static final int COUNT = 100;
+    private static final String PADDING = "x".repeat(6000);
+    private static final Setup SETUP =
+            new Setup(2, JournaledTestBroker.SMALL.withCompaction(0.9, 1 << 30)).withMemory(BUDGET);
+
+    private JournaledTestBroker broker;
+    private TestClient client;
+    private BrokerSession.Transaction transaction;
+
+    private void begin(Setup setup) {
+        broker = JournaledTestBroker.open(setup);
+        client = broker.connect(0);
+        client.declaresDurable("a", Map.of());
+        broker.connect(1).declaresDurable("b", Map.of());
+        client.declares("temporary", Map.of());
+        List.of("a", "b", "temporary").forEach(queue -> client.binds("amq.fanout", queue));
+        client.does(() -> transaction = client.client.beginTransaction());
+    }
+
+    private void publish(boolean durable, long notBeforeMillis) {
+        for (int i = 0; i < COUNT; i++) {
+            Message message = durable
+                    ? TestBroker.persistent("amq.fanout", "", i + PADDING)
+                    : TestBroker.message("amq.fanout", "", i + PADDING);
+            client.does(() -> transaction.publish(message.notBefore(notBeforeMillis)));
+        }
+    }
+
+    private RecordingCallback<Void> commit() {
+        return client.asks(transaction::commit);
+    }
+
+    private void assertDrains(String... queues) {
+        TestClient consumer = broker.connect(1);
+        for (String queue : queues) {
+            for (int i = 0; i < COUNT; i++) {
+                Delivery delivery = consumer.gets(queue);
+                assertThat(TestBroker.text(delivery)).isEqualTo(i + PADDING);
+                consumer.settles(delivery, Outcome.ACCEPTED);
+            }
+            assertThat(broker.queue(queue).account().usedBytes()).isZero();
+        }
+        assertNoRecords();
+    }
+
+    private void assertNoRecords() {
+        assertThat(broker.retainedRecords()).isZero();
+        assertThat(broker.log().segmentUsage()).allMatch(segment -> segment.retainedBytes() == 0);
+    }
+
+    private void checkpointAndCompact() {
+        for (int i = 0; i < 3; i++) {
+            client.declaresDurable("at-" + broker.log().end(), Map.of());
+            broker.checkpoint();
+            broker.advanceMillis(100);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldCommitMoreThanTheMemoryBudgetWithoutAnAlarm(boolean durable) {
+        begin(SETUP);
+        TestClient bystander = broker.connect(1);
+        publish(durable, 0);
+        assertThat(broker.messageBytes()).isLessThan(BUDGET / 4);
+        assertThat(client.depth("a")).isZero();
+        checkpointAndCompact();
+        commit().result();
+        assertDrains("a", "b", "temporary");
+        assertThat(client.lowCalls + bystander.lowCalls).isZero();
+    }
+
+    @Test
+    void shouldWaitForASlowJournal() {
+        begin(SETUP);
+        broker.pauseDisk();
+        publish(true, 0);
+        assertThat(broker.engine.context(0).journalBackpressure.isParking()).isTrue();
+        broker.resumeDisk();
+        assertThat(broker.messageBytes()).isLessThan(BUDGET / 4);
+        commit().result();
+        assertDrains("a", "b", "temporary");
+    }
+
+    @Test
+    void shouldReleaseEverythingOnRollback() {
+        begin(SETUP);
+        broker.pauseDisk();
+        publish(true, 0);
+        client.does(transaction::rollback);
+        broker.resumeDisk();
+        assertThat(broker.messageBytes()).isZero();
+        assertNoRecords();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 3, 8, 20, 200})
+    void shouldBeAtomicAcrossCheckpointsAndPowerFailure(int steps) {
+        begin(SETUP);
+        publish(true, 0);
+        checkpointAndCompact();
+        broker.schedule = new SplittableRandom(steps);
+        RecordingCallback<Void> commit = client.asksLater(transaction::commit);
+        for (int i = 0; i < steps; i++) {
+            broker.stepRandomly();
+        }
+        broker = broker.crashAndReopen();
+        if (commit.done || broker.queue("a").ready() > 0) {
+            assertDrains("a", "b");
+        }
+        assertNoRecords();
+    }
+
+    @Test
+    void shouldCompactAndRecoverTheRemainingTargetAfterOthersAreDropped() {
+        begin(SETUP.withAddressSettings(new AddressSettings(
+                List.of(new Rule("b", null, 1L, AddressFullPolicy.DROP, null, null, null, null)))));
+        publish(true, 0);
+        checkpointAndCompact();
+        client.<Long>asks(reply -> client.client.deleteQueue("temporary", false, false, reply)).result();
+        commit().result();
+        assertThat(broker.retainedRecords()).isEqualTo(COUNT);
+        checkpointAndCompact();
+        assertThat(broker.log().segmentUsage().getFirst().start()).as("the first segment was deleted").isPositive();
+        broker = broker.crashAndReopen();
+        assertDrains("a");
+    }
+
+    @Test
+    void shouldSchedulePagedMessages() {
+        begin(SETUP);
+        publish(true, broker.loops.get(0).currentTimeMillis() + 50);
+        commit().result();
+        assertThat(broker.queue("a").delayed()).isEqualTo(COUNT);
+        broker.advanceMillis(50);
+        assertDrains("a", "b", "temporary");
+    }
+
+    @Test
+    void shouldDiscardATransactionAboveTheMaximumSize() {
+        begin(new Setup(2, SETUP.config().withMaxTransactionBytes(100_000), SETUP.options()));
+        publish(true, 0);
+        assertThat(broker.messageBytes()).isZero();
+        assertNoRecords();
+        assertThat(commit().error()).isEqualTo(
+                new BrokerError.LimitReached("bytes in a transaction", "limits.max-transaction-size", "/", 100_000));
+        assertThat(broker.counters().refusedByPolicy()).isEqualTo(COUNT);
+    }
+
+    @Test
+    void shouldShareHalfOfTheMemoryBudgetWithoutAJournal() {
+        client = new TestBroker(2, 2 << 20).connect(0);
+        client.declares("a", Map.of());
+        client.binds("amq.fanout", "a");
+        client.does(() -> transaction = client.client.beginTransaction());
+        publish(false, 0);
+        BrokerSession.Transaction first = transaction;
+        client.does(() -> transaction = client.client.beginTransaction());
+        publish(false, 0);
+        assertThat(commit().error()).isInstanceOf(BrokerError.LimitReached.class);
+        client.<Void>asks(first::commit).result();
+        publish(false, 0);
+        commit().result();
+        assertThat(client.depth("a")).isEqualTo(2 * COUNT);
+        assertThat(client.lowCalls).isZero();
+    }
+}
