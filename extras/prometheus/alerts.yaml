@@ -101,7 +101,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "A memory or disk alarm blocks all producers on {{ $labels.instance }}"
+          summary: "A memory or disk alarm blocks producers on {{ $labels.instance }}"
           runbook: >-
             /health/ready and /api/overview show which alarm is active. Memory: let consumers catch up, raise
             message-memory, or look for messages that cannot be paged out. Disk: free space, raise storage.max-size or

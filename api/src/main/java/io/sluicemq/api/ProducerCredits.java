@@ -18,7 +18,7 @@ public interface ProducerCredits {
 
     /**
      * Requests more credit. The broker grants a fair share of the free capacity, at least one message. If no message
-     * fits, or a resource alarm is active, the request is queued. After {@code block-timeout}, a producer without
+     * fits, or an alarm blocks the session, the request is queued. After {@code block-timeout}, a producer without
      * credit is granted one message with no reserved capacity, and that message is rejected immediately.
      *
      * @param messages the maximum number of additional messages, at least 1

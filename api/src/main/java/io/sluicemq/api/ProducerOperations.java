@@ -72,6 +72,15 @@ public interface ProducerOperations {
      */
     void addBufferedBytes(long deltaBytes);
 
+    /** Returns whether a memory or disk alarm is active, even if it does not block this session. */
+    boolean isResourceAlarmActive();
+
+    /**
+     * Announces a publish before its content is read. If an alarm blocks the producers of that destination, the broker
+     * calls {@link SessionListener#onResourceAlarm} before this method returns.
+     */
+    void checkResourceAlarm(String exchange, String routingKey);
+
     /** Returns this client's fair share of {@linkplain #addBufferedBytes buffered} bytes. */
     long fairShareBytes();
 

@@ -6,7 +6,7 @@ public interface SessionListener {
     /** Asks the protocol to close the connection and report the reason to the peer. */
     void onCloseRequested(String reason);
 
-    /** Signals that publishing is blocked by a resource alarm. Not repeated before {@link #onResourceAlarmCleared}. */
+    /** Signals that a resource alarm blocks this session. Not repeated before {@link #onResourceAlarmCleared}. */
     void onResourceAlarm(String reason);
 
     void onResourceAlarmCleared();

@@ -126,6 +126,6 @@ final class AdminViewMapper {
     }
 
     static ResourceAlarmView alarm(ResourceAlarm alarm) {
-        return new ResourceAlarmView(alarm.reason(), alarm.sinceMillis());
+        return new ResourceAlarmView(alarm.reason(), alarm.sinceMillis(), alarm.blocked());
     }
 }

@@ -1,9 +1,10 @@
 package io.sluicemq.broker.alarm;
 
 /**
- * A memory or disk alarm, which blocks all producers.
+ * A memory or disk alarm.
  *
  * @param reason the text sent to clients
  * @param sinceMillis how long the alarm has been active
+ * @param blocked a noun phrase for the producers that the alarm blocks
  */
-public record ResourceAlarm(String reason, long sinceMillis) {}
+public record ResourceAlarm(String reason, long sinceMillis, String blocked) {}

@@ -1,13 +1,13 @@
 package io.sluicemq.broker.alarm;
 
 import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.metrics.RecentEventBuffer;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 
 /** One loop's view of the memory and disk alarms. Every loop receives the same updates. Owned by that loop. */
 @LoopOwned
@@ -15,9 +15,11 @@ public final class ResourceAlarmMonitor {
 
     private final Loop loop;
     private final RecentEventBuffer events;
-    private Consumer<String> listener;
+    private Runnable listener;
     private String diskReason = "";
     private String memoryReason;
+    private boolean journalStopped;
+    private boolean memoryExhausted;
     private boolean active;
     private long sinceNanos;
     private long pastNanos;
@@ -27,21 +29,29 @@ public final class ResourceAlarmMonitor {
         this.events = events;
     }
 
-    /** Sets the listener that receives {@link #reason} after each update. Call once, before the loop has work. */
-    public void listener(Consumer<String> listener) {
+    /** Sets the listener that re-evaluates which sessions are blocked. Call once, before the loop has work. */
+    public void listener(Runnable listener) {
         this.listener = listener;
     }
 
-    /** @param reason why the journal rejects messages; empty to clear the alarm */
-    public void diskAlarm(String reason) {
+    /**
+     * @param reason why the journal rejects messages; empty to clear the alarm
+     * @param stopped whether the journal has failed or closed, which blocks all producers
+     */
+    public void diskAlarm(String reason, boolean stopped) {
         diskReason = reason;
+        journalStopped = stopped;
         update();
     }
 
-    /** @param reason null to clear the alarm */
-    public void memoryAlarm(String reason) {
-        if ((reason == null) != (memoryReason == null)) {
+    /**
+     * @param reason null to clear the alarm
+     * @param exhausted whether the reserve above the budget is used up, which blocks all producers
+     */
+    public void memoryAlarm(String reason, boolean exhausted) {
+        if ((reason == null) != (memoryReason == null) || exhausted != memoryExhausted) {
             memoryReason = reason;
+            memoryExhausted = exhausted;
             update();
         }
     }
@@ -55,10 +65,37 @@ public final class ResourceAlarmMonitor {
             if (loop.index() == 0) { // one event for the whole broker
                 events.add(
                         BrokerEvent.Kind.SHORTAGE, "", "",
-                        active ? "all producers blocked: " + reason : "resource alarm cleared");
+                        active ? blockedProducers() + " blocked: " + reason : "resource alarm cleared");
             }
         }
-        listener.accept(reason);
+        refreshSessions();
+    }
+
+    /** Re-evaluates which of this loop's sessions are blocked. */
+    public void refreshSessions() {
+        listener.run();
+    }
+
+    public boolean isActive() {
+        return active;
+    }
+
+    public boolean blocksAllProducers() {
+        return memoryExhausted || journalStopped && hasDiskAlarm();
+    }
+
+    private String blockedProducers() {
+        if (blocksAllProducers()) {
+            return ResourceAlarmView.ALL_PRODUCERS;
+        }
+        if (!hasDiskAlarm()) {
+            return "producers of the largest holders";
+        }
+        return "producers of persistent messages" + (hasMemoryAlarm() ? " and of the largest holders" : "");
+    }
+
+    public boolean hasMemoryAlarm() {
+        return memoryReason != null;
     }
 
     public boolean hasDiskAlarm() {
@@ -79,7 +116,8 @@ public final class ResourceAlarmMonitor {
     public CompletableFuture<Optional<ResourceAlarm>> query() {
         CompletableFuture<Optional<ResourceAlarm>> result = new CompletableFuture<>();
         loop.execute(() -> result.complete(Optional.ofNullable(reason())
-                .map(text -> new ResourceAlarm(text, TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - sinceNanos)))));
+                .map(text -> new ResourceAlarm(
+                        text, TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - sinceNanos), blockedProducers()))));
         return result;
     }
 }

@@ -1,2 +1,2 @@
-/** Memory and disk alarms, which block all producers while consumers continue. */
+/** Memory and disk alarms, which block producers while consumers continue. */
 package io.sluicemq.broker.alarm;

@@ -21,7 +21,7 @@ public final class JournalBackpressure {
     private final ResourceAlarmMonitor alarms;
     private final ArrayDeque<ParkedWrite> parked = new ArrayDeque<>();
 
-    /** The number of parked writes for each queue that is not journaled itself. */
+    /** The number of parked writes for each queue. */
     private final Map<Queue, Integer> parkedFor = new HashMap<>();
 
     private final List<Runnable> capacityListeners = new ArrayList<>();
@@ -44,7 +44,7 @@ public final class JournalBackpressure {
     }
 
     boolean isParkingFor(Queue queue) {
-        return queue.isJournaled() ? isParking() : parkedFor.containsKey(queue);
+        return parkedFor.containsKey(queue);
     }
 
     /** Whether the disk is merely slow. If it is full or has failed, the alarm blocks producers instead. */
@@ -56,9 +56,7 @@ public final class JournalBackpressure {
     public void park(Runnable write, List<Queue> targets) {
         parked.addLast(new ParkedWrite(write, targets));
         for (Queue target : targets) {
-            if (!target.isJournaled()) {
-                parkedFor.merge(target, 1, Integer::sum);
-            }
+            parkedFor.merge(target, 1, Integer::sum);
         }
     }
 
@@ -85,9 +83,9 @@ public final class JournalBackpressure {
         }
     }
 
-    /** Runs {@code task} once no write is parked. */
+    /** Runs {@code task} once no write is parked, or immediately if a disk alarm could keep them parked forever. */
     public void afterParked(Runnable task) {
-        if (parked.isEmpty()) {
+        if (!isBehind()) {
             task.run();
         } else {
             afterParked.add(task);

@@ -78,7 +78,7 @@ public final class LoopContext {
     }
 
     public void onJournalState(JournalState state) {
-        alarms.diskAlarm(state.kind() == JournalState.Kind.OPEN ? "" : state.reason());
+        alarms.diskAlarm(state.kind() == JournalState.Kind.OPEN ? "" : state.reason(), state.isFinal());
         if (state.isFinal()) {
             onJournalCapacity(); // capacity will never return, so let waiting operations fail
         }

@@ -40,6 +40,7 @@ public record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
             Message message, long position, int share, boolean reserved, Completion completion, Producer producer) {
         BrokerError error =
                 queue.enqueue(message, queue.isJournaled() ? position : BrokerJournal.NONE, share, reserved, producer);
+        home.memory.holders().onEnqueued(queue);
         if (completion != null) {
             if (error == null) {
                 completion.succeed(home.loop);

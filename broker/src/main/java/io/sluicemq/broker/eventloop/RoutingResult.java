@@ -82,6 +82,16 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         return false;
     }
 
+    /** Whether a memory alarm blocks the producers of any target. */
+    public boolean exceedsMemoryShare() {
+        for (QueueProxy target : targets) {
+            if (target.queue().exceedsMemoryShare()) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     public boolean isJournaled() {
         return journaledIds.length > 0;
     }
@@ -90,9 +100,12 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         return Arrays.stream(targets).map(QueueProxy::queue).toList();
     }
 
-    /** Whether a publish must wait behind parked ones to preserve the order of one of its queues. */
-    public boolean mustPark(JournalBackpressure backpressure) {
+    /** Whether a publish must wait behind parked ones, for its turn at the journal or to preserve a queue's order. */
+    public boolean mustPark(JournalBackpressure backpressure, boolean persistent) {
         if (backpressure.isParking()) {
+            if (persistent && isJournaled()) {
+                return true;
+            }
             for (QueueProxy target : targets) {
                 if (backpressure.isParkingFor(target.queue())) {
                     return true;

@@ -18,9 +18,10 @@ public final class LoopMemoryTracker {
 
     final Loop loop;
     final Collection<Queue> queues;
+    final ResourceAlarmMonitor alarms;
     private final MemoryBudget budget;
     private final LoopCounters counters;
-    private final ResourceAlarmMonitor alarms;
+    private final MemoryHolderTracker holders;
     private final PageOutScheduler pageOuts;
     private final JournalReadLimiter reads = new JournalReadLimiter(this);
     private boolean tight;
@@ -36,6 +37,7 @@ public final class LoopMemoryTracker {
         this.queues = queues;
         this.counters = counters;
         this.alarms = alarms;
+        this.holders = new MemoryHolderTracker(budget, loop, queues);
         this.pageOuts = new PageOutScheduler(loop);
     }
 
@@ -45,6 +47,10 @@ public final class LoopMemoryTracker {
 
     public JournalReadLimiter reads() {
         return reads;
+    }
+
+    public MemoryHolderTracker holders() {
+        return holders;
     }
 
     public PageOutScheduler pageOuts() {
@@ -69,6 +75,7 @@ public final class LoopMemoryTracker {
     /** @param largeDeltaBytes the part of the change that belongs to large messages */
     public void adjust(long deltaBytes, long largeDeltaBytes) {
         counters.messageBytes += deltaBytes;
+        holders.onUsageChanged();
         unreportedBytes += deltaBytes;
         unreportedLargeBytes += largeDeltaBytes;
         if (Math.abs(unreportedBytes) >= REPORT_THRESHOLD_BYTES
@@ -95,14 +102,15 @@ public final class LoopMemoryTracker {
         tight = nowTight;
     }
 
-    void onPressureChanged(boolean nowLow, boolean blocking) {
+    void onPressureChanged(boolean nowLow, boolean blocking, boolean exhausted) {
+        holders.onAlarmChanged(blocking);
         if (low != nowLow) {
             low = nowLow;
             // Use a separate task: the caller may be a queue in the middle of an update.
             loop.execute(this::notifyQueues);
         }
         // Last, because resumed producers may re-enter this method with a newer state.
-        alarms.memoryAlarm(blocking ? budget.reason() : null);
+        alarms.memoryAlarm(blocking ? budget.reason() : null, exhausted);
     }
 
     private void notifyQueues() {

@@ -25,6 +25,9 @@ import org.slf4j.LoggerFactory;
  * message may exceed the whole budget, and must not block everyone until it is consumed. Consumers, acknowledgements
  * and declarations are never blocked. Invariant: while producers are blocked, queues page out.
  *
+ * <p>The alarm blocks only the largest holders' producers (see {@link MemoryHolderTracker}). The others continue in a
+ * reserve of a quarter of the budget; when that is exhausted too, all producers are blocked.
+ *
  * <p>A large message reserves memory before its body is read, so that concurrent ones can all complete. Nothing is
  * granted above the budget, which bounds the overshoot to half the budget or one message.
  *
@@ -53,6 +56,8 @@ public final class MemoryBudget {
     /** Whether queues must page out. */
     private boolean low;
     private boolean blocking;
+    /** Whether the reserve above the budget is used up. */
+    private boolean exhausted;
     private boolean tight;
     private long blockingSinceNanos;
     private boolean alarmLogged;
@@ -103,9 +108,12 @@ public final class MemoryBudget {
         }
         boolean wasLow = low;
         boolean wasBlocking = blocking;
+        boolean wasExhausted = exhausted;
         low = usedBytes > (wasLow ? resumeBytes : budgetBytes);
-        blocking = usedBytes - Math.min(largeBytes, budgetBytes / 2) > (wasBlocking ? resumeBytes : budgetBytes);
-        if (low == wasLow && blocking == wasBlocking) {
+        long countedBytes = usedBytes - Math.min(largeBytes, budgetBytes / 2);
+        blocking = countedBytes > (wasBlocking ? resumeBytes : budgetBytes);
+        exhausted = countedBytes - budgetBytes / 4 > (wasExhausted ? resumeBytes : budgetBytes);
+        if (low == wasLow && blocking == wasBlocking && exhausted == wasExhausted) {
             return;
         }
         if (blocking && !wasBlocking) {
@@ -227,7 +235,15 @@ public final class MemoryBudget {
             // Read the state for each loop: producers resumed on this loop may already have changed it again.
             boolean nowLow = low;
             boolean nowBlocking = blocking;
-            home.send(memory.loop, () -> memory.onPressureChanged(nowLow, nowBlocking));
+            boolean nowExhausted = exhausted;
+            home.send(memory.loop, () -> memory.onPressureChanged(nowLow, nowBlocking, nowExhausted));
+        }
+    }
+
+    /** Makes every loop re-evaluate which of its sessions are blocked; {@code here} is the caller's loop. */
+    void refreshSessions(Loop here) {
+        for (LoopMemoryTracker memory : loops) {
+            here.send(memory.loop, memory.alarms::refreshSessions);
         }
     }
 

@@ -107,6 +107,7 @@ public final class Queue implements QueueContext {
     /** Whether an operator has paused deliveries. */
     private boolean paused;
     private boolean hadConsumers;
+    private final SnapshotRef<Boolean> exceedsMemoryShare = new SnapshotRef<>(false);
 
     private long id;
     private boolean durable;
@@ -401,6 +402,30 @@ public final class Queue implements QueueContext {
     /** Returns the size of all ready messages: header, body and {@link Message#OVERHEAD_BYTES} each. */
     public long readyBytes() {
         return ready.sizeBytes();
+    }
+
+    /** Returns the memory used by messages and indexes. A message shared with other queues counts in full. */
+    public long memoryBytes() {
+        return residentBytes() + unacked.residentBytes() + scheduled.memoryBytes()
+                + (pager == null ? 0 : pager.indexBytes());
+    }
+
+    /** Returns the size of the presettled deliveries that have not reached their sockets. Visits every consumer. */
+    public long presettledBytes() {
+        long bytes = 0;
+        for (QueueConsumer consumer : consumers.all()) {
+            bytes += consumer.isPresettled() ? consumer.unwrittenBytes() : 0;
+        }
+        return bytes;
+    }
+
+    /** Returns whether a memory alarm blocks this queue's producers. May be called on any loop. */
+    public boolean exceedsMemoryShare() {
+        return exceedsMemoryShare.get();
+    }
+
+    public void exceedsMemoryShare(boolean exceeds) {
+        exceedsMemoryShare.publish(exceeds);
     }
 
     /** Restarts the {@code x-expires} timer. */

@@ -95,7 +95,7 @@ final class PublishHandler {
             message.share(route.size());
             context.memory.charge(message.sizeBytes());
         }
-        if (route.mustPark(context.journalBackpressure)) {
+        if (route.mustPark(context.journalBackpressure, message.durable())) {
             park(message, route, reserved, completion, producer);
             return;
         }

@@ -77,9 +77,9 @@ public final class ServerSession
     private final boolean admin;
     private final Authorizer authorizer;
     private boolean usesNoLocal;
+    private final SessionAlarmState alarm;
     private boolean closed;
     private int openChannels;
-    private boolean resourcesLow;
     private long bufferedBytes;
     private long unwrittenReplyBytes;
 
@@ -96,6 +96,7 @@ public final class ServerSession
                 context.loop, context.counters, context.memory, context.metrics.blockedProducers,
                 spec.name(), false);
         this.publisher = new PublishHandler(context, admission);
+        this.alarm = new SessionAlarmState(context, spec.listener(), admin);
         this.authorizer = new Authorizer(spec.user(), host, context.metrics, this);
     }
 
@@ -158,18 +159,26 @@ public final class ServerSession
                         + (userLimit <= hostLimit ? user() : host.name()) + "', sent by " + this);
     }
 
-    /** @param alarm the reason for the resource alarm, or null if there is none */
-    void onAlarmChanged(String alarm) {
-        boolean low = alarm != null;
-        if (closed || low == resourcesLow) {
-            return;
+    SessionAlarmState alarm() {
+        return alarm;
+    }
+
+    @Override
+    public boolean isResourceAlarmActive() {
+        return context.alarms.isActive();
+    }
+
+    @Override
+    public void checkResourceAlarm(String exchange, String routingKey) {
+        if (context.alarms.isActive() && !alarm.isBlocked()) {
+            alarm.onPublish(routeFor(CreditReservation.probe(exchange, routingKey)), false);
         }
-        resourcesLow = low;
-        if (low) {
-            spec.listener().onResourceAlarm(alarm);
-        } else {
-            spec.listener().onResourceAlarmCleared();
-        }
+    }
+
+    @Override
+    public boolean isBlockedByAlarm(String exchange, String routingKey) {
+        checkResourceAlarm(exchange, routingKey);
+        return alarm.isBlocked();
     }
 
     private <T> CrossLoopCallback<T> crossLoop(Callback<T> callback) {
@@ -493,7 +502,7 @@ public final class ServerSession
         }
         host.creditReservations(1);
         CreditReservation credit = new CreditReservation(
-                this, registry.credits(), context.alarms, exchange, routingKey, producer, target);
+                this, registry.credits(), exchange, routingKey, producer, target);
         credits.add(credit);
         producer.credit(credit);
         return credit;
@@ -517,7 +526,10 @@ public final class ServerSession
         }
         if (selective) {
             lastRoute = lastRoute.forMessage(message, spec.identity());
-            return lastRoute.size();
+            size = lastRoute.size();
+        }
+        if (size >= 0) {
+            alarm.onPublish(lastRoute, message.durable());
         }
         return size;
     }
@@ -559,6 +571,7 @@ public final class ServerSession
     @Override
     public void addBufferedBytes(long deltaBytes) {
         bufferedBytes += deltaBytes;
+        alarm.addMemoryBytes(deltaBytes);
         context.memory.adjust(deltaBytes);
     }
 
@@ -744,6 +757,7 @@ public final class ServerSession
             throw new IllegalStateException("session " + spec.name() + " is already closed");
         }
         closed = true;
+        alarm.close();
         registry.sessions.remove(this);
         recordConnection(-1, BrokerEvent.Kind.CONNECTION_CLOSED, " disconnected");
         addBufferedBytes(-bufferedBytes);

@@ -47,7 +47,7 @@ public final class SessionRegistry {
         this.context = context;
         this.credits = credits;
         this.peers = peers;
-        context.alarms.listener(this::onAlarmChanged);
+        context.alarms.listener(this::refreshAlarms);
     }
 
     public CreditRegistry credits() {
@@ -117,17 +117,15 @@ public final class SessionRegistry {
         sessions.add(session);
         session.onOpened();
         callback.onSuccess(session);
-        session.onAlarmChanged(context.alarms.reason());
+        session.alarm().refresh();
         session.accessChanged(); // permissions may have changed while the client ID was acquired
     }
 
-    private void onAlarmChanged(String reason) {
+    private void refreshAlarms() {
         for (ServerSession session : sessions.toArray(ServerSession[]::new)) {
-            session.onAlarmChanged(context.alarms.reason()); // a resumed session may have raised the alarm again
+            session.alarm().refresh();
         }
-        if (reason == null) {
-            credits.resourcesRecovered();
-        }
+        credits.resourcesRecovered();
     }
 
     /** Rechecks the permissions of all sessions and then their consumers. May be called from any thread. */

@@ -371,7 +371,7 @@ public final class LocalTransaction implements Transaction {
 
         void start() {
             here.notifyParticipant(CompletionParticipant.Command.COMMIT, done);
-            if (all.stream().anyMatch(each -> each.route.mustPark(here.journalBackpressure))) {
+            if (all.stream().anyMatch(each -> each.route.mustPark(here.journalBackpressure, each.durable))) {
                 park();
             } else if (append()) {
                 finish();

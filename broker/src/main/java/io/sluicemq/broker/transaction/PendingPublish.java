@@ -22,7 +22,7 @@ final class PendingPublish implements CommittedMessage {
     final CapacityAccount exchange;
     RoutingResult route;
     private final Metadata metadata;
-    private final boolean durable;
+    final boolean durable;
     private Message message;
     private MessageCapacityCharge charge;
     private long bodyPosition = BrokerJournal.NONE;

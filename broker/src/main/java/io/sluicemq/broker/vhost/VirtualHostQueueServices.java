@@ -56,6 +56,7 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
     public void onRemoved(Queue queue) {
         context.counters.queues--;
         context.queues.remove(queue);
+        context.memory.holders().onRemoved(queue);
         context.periodicTasks.cancel(queue);
         if (queue.id() != 0) {
             context.queuesById.remove(queue.id());

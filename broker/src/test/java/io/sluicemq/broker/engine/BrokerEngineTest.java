@@ -344,6 +344,7 @@ class BrokerEngineTest {
         }
         assertThat(client.lowCalls).isEqualTo(1);
         TestClient late = small.connect(0);
+        late.does(() -> late.client.checkResourceAlarm("", "q"));
         assertThat(late.lowCalls).isEqualTo(1);
         assertThat(client.<Long>asks(reply -> client.client.purgeQueue("q", reply)).result())
                 .isEqualTo(6);

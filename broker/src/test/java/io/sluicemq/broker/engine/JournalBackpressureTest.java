@@ -179,9 +179,12 @@ class JournalBackpressureTest {
             answers.add(producer.asks(reply -> producer.publish(persistent("q", text), reply)));
         }
         assertThat(producer.lowReason).contains("not enough disk space");
+        producer.declaresDurable("other", Map.of());
+        taker.publishes(persistent("other", "m"));
         assertThat(taker.lowReason).isEqualTo(producer.lowReason);
         assertThat(broker.states.getLast().kind()).isEqualTo(JournalState.Kind.FULL);
         TestClient late = broker.connect(1);
+        late.publishes(persistent("other", "m"));
         assertThat(late.lowReason).isEqualTo(producer.lowReason);
         RecordingCallback<Void> waiting = producer.publishesConfirmed(persistent("q", "waits"));
         assertThat(waiting.done).isFalse();

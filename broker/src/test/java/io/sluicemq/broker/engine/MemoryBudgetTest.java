@@ -78,7 +78,8 @@ class MemoryBudgetTest {
 
         fill();
         broker.loops.advance(TimeUnit.MILLISECONDS.toNanos(250));
-        assertThat(shortage()).contains(new ResourceAlarm("message memory exceeds the budget of 1 MiB", 250));
+        assertThat(shortage()).contains(new ResourceAlarm(
+                "message memory exceeds the budget of 1 MiB", 250, "producers of the largest holders"));
 
         purge();
         assertThat(shortage()).isEmpty();

@@ -64,7 +64,7 @@ class MemoryReservationTest {
     @Test
     void shouldNotifyAClientOfAMemoryAlarmImmediately() {
         TestBroker.TestClient holder = broker.connect(1);
-        holder.does(() -> holder.client.addBufferedBytes(BUDGET + 1));
+        holder.does(() -> holder.client.addBufferedBytes(BUDGET + BUDGET / 4 + 1));
         assertThat(broker.connect(1).lowCalls).isEqualTo(1);
         assertThat(holder.client.fairShareBytes()).isEqualTo(BUDGET / 8 / 3 / 2);
     }

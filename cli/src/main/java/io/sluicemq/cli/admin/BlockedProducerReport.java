@@ -30,8 +30,8 @@ final class BlockedProducerReport {
         BlockedProducerReport text = new BlockedProducerReport();
         ResourceAlarmView alarm = report.alarm();
         if (alarm != null) {
-            text.lines.add("Resource alarm: all producers blocked for " + UnitFormat.millis(alarm.sinceMillis())
-                    + ": " + alarm.reason());
+            text.lines.add("Resource alarm: " + alarm.blocked() + " blocked for "
+                    + UnitFormat.millis(alarm.sinceMillis()) + ": " + alarm.reason());
         }
         if (report.addresses().isEmpty()) {
             text.lines.add(subject == null

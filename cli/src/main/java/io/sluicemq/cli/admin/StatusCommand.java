@@ -1,5 +1,6 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
@@ -68,7 +69,8 @@ public final class StatusCommand implements Callable<Integer> {
     private static void addProblems(JsonNode overview, List<String> problems) {
         JsonNode alarm = overview.path("shortage");
         if (alarm.isObject()) {
-            problems.add("resource alarm: all producers blocked for "
+            String blocked = alarm.path("blocked").asString(ResourceAlarmView.ALL_PRODUCERS);
+            problems.add("resource alarm: " + blocked + " blocked for "
                     + UnitFormat.millis(alarm.path("sinceMillis").asLong()) + ": " + alarm.path("reason").asString());
         }
         overview.path("loops").forEach(loop -> {

@@ -17,7 +17,7 @@ import tools.jackson.databind.node.ObjectNode;
  * The response to {@code why}, and the JSON form of addresses. Shared by the HTTP API, the admin socket and the CLI.
  *
  * @param omitted the number of further addresses that did not fit the response
- * @param alarm the resource alarm that blocks all producers; null if there is none
+ * @param alarm the active resource alarm; null if there is none
  */
 public record AddressReport(List<AddressView> addresses, int omitted, ResourceAlarmView alarm) {
 
@@ -26,7 +26,8 @@ public record AddressReport(List<AddressView> addresses, int omitted, ResourceAl
         json.putArray("addresses").addAll(addresses.stream().map(address -> toJson(address)).toList());
         json.put("left_out", omitted).putNull("shortage");
         if (alarm != null) {
-            json.putObject("shortage").put("reason", alarm.reason()).put("since_ms", alarm.sinceMillis());
+            json.putObject("shortage").put("reason", alarm.reason()).put("since_ms", alarm.sinceMillis())
+                    .put("blocked", alarm.blocked());
         }
         return json;
     }
@@ -114,7 +115,9 @@ public record AddressReport(List<AddressView> addresses, int omitted, ResourceAl
                 json.path("addresses").valueStream().map(AddressReport::readAddress).toList(),
                 json.path("left_out").asInt(0),
                 alarm.isObject()
-                        ? new ResourceAlarmView(alarm.path("reason").asString(), alarm.path("since_ms").asLong())
+                        ? new ResourceAlarmView(
+                                alarm.path("reason").asString(), alarm.path("since_ms").asLong(),
+                                alarm.path("blocked").asString(ResourceAlarmView.ALL_PRODUCERS))
                         : null);
     }
 

@@ -113,6 +113,7 @@ final class FlowMapHttpRoutes {
         call.await(broker.resourceAlarm()).ifPresentOrElse(
                 found -> json.putObject("shortage")
                         .put("reason", found.reason())
+                        .put("blocked", found.blocked())
                         .put("since_ms", found.sinceMillis()),
                 () -> json.putNull("shortage"));
         json.put("connections", connections.size());

@@ -130,7 +130,7 @@ final class BrokerMetrics {
                         single(data -> data.broker().topologyBytes())),
                 gauge("sluicemq_topology_limit_bytes", "Memory limit for queues, exchanges and bindings.",
                         single(data -> data.broker().topologyLimitBytes())),
-                gauge("sluicemq_resource_alarm", "1 while a memory or disk alarm blocks all producers, else 0.",
+                gauge("sluicemq_resource_alarm", "1 while a memory or disk alarm blocks producers, else 0.",
                         single(data -> data.broker().resourceAlarm().isPresent() ? 1 : 0)),
                 counter("sluicemq_resource_alarm_seconds_total", "Total duration of resource alarms.",
                         single(data -> data.broker().resourceAlarmNanos() / NANOS)),

@@ -272,7 +272,7 @@ function announceChanges(before, after) {
     }
     const wait = sample => sample.counters.parkedMessages > 0;
     if (Boolean(after.shortage) !== Boolean(before.shortage)) {
-        announce(after.shortage ? 'All producers are blocked: ' + after.shortage.reason : 'The resource alarm has cleared.');
+        announce(after.shortage ? 'Resource alarm: ' + after.shortage.reason : 'The resource alarm has cleared.');
     } else if (wait(after) !== wait(before)) {
         announceThrottled(wait(after) ? 'Producers are blocked.' : 'Producers are no longer blocked.');
     }
@@ -422,7 +422,7 @@ function health() {
         return null;
     }
     if (last.shortage) {
-        return chip('bad', 'all producers blocked');
+        return chip('bad', 'resource alarm');
     }
     return last.counters.parkedMessages > 0 ? chip('warn', 'producers blocked') : chip('good', 'healthy');
 }

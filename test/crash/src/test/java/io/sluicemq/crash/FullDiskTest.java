@@ -180,7 +180,7 @@ class FullDiskTest {
                 channel.queueBind("another", "amq.topic", "#");
                 channel.queueDelete("another");
             });
-            // Transient messages are blocked too, as in a memory alarm.
+            // Transient messages continue; a persistent one blocks its connection.
             Connection other = CrashLoadClient.connect(broker.port());
             opened.add(other::abort);
             BlockingQueue<String> output = new LinkedBlockingQueue<>();
@@ -189,6 +189,11 @@ class FullDiskTest {
             String transientQueue = channel.queueDeclare().getQueue();
             channel.confirmSelect();
             channel.basicPublish("", transientQueue, ConfirmingProducer.properties(false), VerifiableBody.of(1, 100));
+            assertThat(channel.waitForConfirms(30_000)).isTrue();
+            assertThat(output).isEmpty();
+            // The message expires, so that it does not keep a segment in use.
+            channel.queueDeclare("durable", true, false, false, Map.of("x-message-ttl", 0));
+            channel.basicPublish("", "durable", ConfirmingProducer.properties(true), VerifiableBody.of(2, 100));
             assertThat(output.poll(30, SECONDS)).contains("disk");
 
             assertThat(take(broker, messages)).isEqualTo(numbers(0, messages));

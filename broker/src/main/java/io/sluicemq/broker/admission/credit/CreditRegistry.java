@@ -87,7 +87,7 @@ public final class CreditRegistry {
         }
     }
 
-    /** Retries the reservation's request when the resource alarm clears. */
+    /** Retries the reservation's request whenever a resource alarm may have stopped blocking its session. */
     void awaitResources(CreditReservation credit) {
         awaitingResources.add(credit);
     }

@@ -11,7 +11,6 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.AdmissionRequest;
 import io.sluicemq.broker.admission.RoutingView;
-import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -55,13 +54,15 @@ public final class CreditReservation implements ProducerCredits {
         /** Routes by exchange and key only, ignoring filters and permissions. */
         RoutingResult routeFor(Message probe);
 
+        /** Applies the resource alarms to a publish to this destination; returns whether the session is blocked. */
+        boolean isBlockedByAlarm(String exchange, String routingKey);
+
         void closed(CreditReservation credit);
     }
 
     private final Owner session;
     private final Loop loop;
     private final CreditRegistry registry;
-    private final ResourceAlarmMonitor alarms;
     private final Producer producer;
     private final Listener listener;
     /** An empty message used to look up the producer's route. */
@@ -109,18 +110,22 @@ public final class CreditReservation implements ProducerCredits {
     private boolean closed;
 
     public CreditReservation(
-            Owner session, CreditRegistry registry, ResourceAlarmMonitor alarms,
+            Owner session, CreditRegistry registry,
             String exchange, String routingKey, Producer producer, Listener listener) {
         this.session = session;
         this.loop = session.loop();
         this.registry = registry;
-        this.alarms = alarms;
         this.producer = producer;
         this.listener = listener;
-        this.probe = new Message(
+        this.probe = probe(exchange, routingKey);
+        registry.opened(this);
+    }
+
+    /** Returns an empty message for looking up a route. */
+    public static Message probe(String exchange, String routingKey) {
+        return new Message(
                 ProbeFormat.FORMAT, exchange, routingKey, List.of(), new byte[0], new byte[0], false, 0, Message.NO_TTL,
                 null);
-        registry.opened(this);
     }
 
     RoutingView host() {
@@ -387,7 +392,7 @@ public final class CreditReservation implements ProducerCredits {
     /** Grants as much of the request as fits, or waits for capacity. */
     private void tryAcquire() {
         retryAt = NEVER;
-        if (alarms.reason() != null) {
+        if (session.isBlockedByAlarm(probe.exchange(), probe.routingKey())) {
             registry.awaitResources(this);
             return;
         }

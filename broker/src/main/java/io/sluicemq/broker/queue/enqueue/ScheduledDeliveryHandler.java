@@ -45,6 +45,7 @@ public final class ScheduledDeliveryHandler {
     private long nextArrivalOrder;
     private long sizeBytes;
     private long bodyBytes;
+    private long memoryBytes;
     private long residentBytes;
     /** The resident messages that the current page-out has yet to write; null if none is in progress. */
     private ArrayDeque<ScheduledMessage> pagingOut;
@@ -70,6 +71,16 @@ public final class ScheduledDeliveryHandler {
 
     public long sizeBytes() {
         return sizeBytes;
+    }
+
+    /** Returns the message memory charged for the scheduled messages. */
+    public long memoryBytes() {
+        return memoryBytes;
+    }
+
+    private void addMemoryBytes(long delta) {
+        memoryBytes += delta;
+        queue.memory().addIndexBytes(delta);
     }
 
     long bodyBytes() {
@@ -141,7 +152,7 @@ public final class ScheduledDeliveryHandler {
             residentBytes -= entry.sizeBytes();
             budget.spend(entry.share);
             queue.metrics().onPagedOut(entry.sizeBytes());
-            queue.memory().addIndexBytes((long) memoryBytes(entry) - before);
+            addMemoryBytes((long) memoryBytes(entry) - before);
             queue.memory().releaseUnretained(message);
         }
     }
@@ -161,7 +172,7 @@ public final class ScheduledDeliveryHandler {
                 pagingOut.add(entry);
             }
         }
-        queue.memory().addIndexBytes(memoryBytes(entry));
+        addMemoryBytes(memoryBytes(entry));
     }
 
     private static int memoryBytes(ScheduledMessage entry) {
@@ -175,7 +186,7 @@ public final class ScheduledDeliveryHandler {
         sizeBytes -= entry.sizeBytes();
         bodyBytes -= entry.bodyBytes;
         residentBytes -= entry.message == null ? 0 : entry.sizeBytes();
-        queue.memory().addIndexBytes(-memoryBytes(entry));
+        addMemoryBytes(-memoryBytes(entry));
     }
 
     /** Adds recovered messages without counting them in the account; {@link #startTimer} must follow. */

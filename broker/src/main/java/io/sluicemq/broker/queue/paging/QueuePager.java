@@ -120,6 +120,10 @@ public final class QueuePager implements PagedMessageExpiry {
         return ready.residentBytes() + pinnedBytes;
     }
 
+    public long indexBytes() {
+        return indexBytes;
+    }
+
     public void setLimits(long bytes, long messages) {
         maxBytes = bytes;
         maxMessages = messages;

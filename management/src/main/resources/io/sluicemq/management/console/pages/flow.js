@@ -33,7 +33,7 @@ export const flow = {
         const blocking = data.waiting.filter(each => each.waiting.length > 0);
         return [
             title(focused ? ['Flow map of ' + kind + ' ', h('span', {class: 'name'}, exchangeName(name === 'amq.default' ? '' : name))] : 'Flow map',
-                data.shortage ? chip('bad', 'all producers blocked') : blocking.length > 0
+                data.shortage ? chip('bad', 'resource alarm') : blocking.length > 0
                     ? chip('bad', f.blockedProducers(blocking.reduce((sum, each) => sum + each.waiting.length, 0)))
                     : chip('good', 'no blocked producers'),
                 focused && h('div', {class: 'actions'}, h('a', {class: 'button', href: '#/flow'}, 'Show all'),
@@ -43,7 +43,7 @@ export const flow = {
                     name: 'vhost', value: params.get('vhost') || '', onchange: event => setParams({vhost: event.target.value}),
                 }, h('option', {value: ''}, 'all'), hosts.map(each => h('option', {value: each, key: each}, each))))),
             (blocking.length > 0 || data.shortage) && panel('Blocked producers',
-                data.shortage && h('p', null, chip('bad', 'all producers blocked'), ' ' + data.shortage.reason + ', for '
+                data.shortage && h('p', null, chip('bad', data.shortage.blocked + ' blocked'), ' ' + data.shortage.reason + ', for '
                     + f.duration(data.shortage.since_ms) + '.'),
                 blocking.slice(0, 6).map(explainBlocking),
                 blocking.length > 6 && h('p', null, h('a', {href: '#/addresses?sort=waiting_producers&reverse=true'},

@@ -88,7 +88,7 @@ export function blockedPanel(why, overview) {
         return null;
     }
     return panel('Blocked producers',
-        shortage && h('p', null, chip('bad', 'all producers blocked'), ' ' + shortage.reason
+        shortage && h('p', null, chip('bad', shortage.blocked + ' blocked'), ' ' + shortage.reason
             + (why.shortage ? ', for ' + f.duration(why.shortage.since_ms) : '') + '.'),
         shown.slice(0, MAX_ITEMS).map(explainBlocking),
         shown.length + why.left_out > MAX_ITEMS && h('p', null, h('a', {href: '#/addresses?sort=waiting_producers&reverse=true'},

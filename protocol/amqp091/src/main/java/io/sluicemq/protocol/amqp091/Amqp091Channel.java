@@ -166,7 +166,7 @@ final class Amqp091Channel {
         if (phase != Phase.OPEN) {
             return;
         }
-        if (mustWait() || connection.blocksPublishes()) {
+        if (mustWait() || isBlockedByAlarm(exchange, routingKey)) {
             park(new ParkedFrame.Publish(exchange, routingKey, mandatory, immediate));
         } else {
             processPublish(exchange, routingKey, mandatory, immediate);
@@ -215,6 +215,11 @@ final class Amqp091Channel {
         return pendingRequests > 0 || !parked.isEmpty();
     }
 
+    private boolean isBlockedByAlarm(ShortString exchange, ShortString routingKey) {
+        connection.session().checkResourceAlarm(exchange.value(), routingKey.value());
+        return connection.blocksPublishes();
+    }
+
     private void park(ParkedFrame frame) {
         parked.add(frame);
         connection.onFrameParked(frame.sizeBytes());
@@ -227,7 +232,8 @@ final class Amqp091Channel {
         }
         draining = true;
         while (phase == Phase.OPEN && pendingRequests == 0 && !parked.isEmpty() && !connection.isOutputBlocked()) {
-            if (parked.peek() instanceof ParkedFrame.Publish && connection.blocksPublishes()) {
+            if (parked.peek() instanceof ParkedFrame.Publish next
+                    && isBlockedByAlarm(next.exchange(), next.routingKey())) {
                 break;
             }
             ParkedFrame frame = parked.poll();

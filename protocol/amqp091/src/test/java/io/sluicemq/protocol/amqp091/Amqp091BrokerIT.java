@@ -197,6 +197,22 @@ class Amqp091BrokerIT {
         assertThat(counters().published()).isEqualTo(before + 1);
     }
 
+    @Test
+    void shouldBlockOnlyThePublishersOfTheLargestQueue() {
+        Amqp091TestPeer producer = connect(0);
+        declare(producer, "q", NONE);
+        declare(producer, "own", NONE);
+        for (int i = 0; i < 20 && producer.frames().stream().noneMatch(f -> f.isMethod(10, 60)); i++) {
+            producer.send(Amqp091TestPeer.message(1, "", "q", "x".repeat(100_000)));
+        }
+        long before = counters().published();
+        Amqp091TestPeer other = connect(1);
+        other.send(Amqp091TestPeer.message(1, "", "own", "accepted"));
+        other.send(Amqp091TestPeer.message(1, "", "q", "blocked"));
+        other.expect(MethodId.CONNECTION_BLOCKED);
+        assertThat(counters().published()).isEqualTo(before + 1);
+    }
+
     // ---- random operations
 
     /** No client behaviour, schedule or disconnect causes a leak or an exception. */

@@ -349,6 +349,14 @@ final class StubBrokerSession implements Broker, BrokerSession {
     }
 
     @Override
+    public boolean isResourceAlarmActive() {
+        return false;
+    }
+
+    @Override
+    public void checkResourceAlarm(String exchange, String routingKey) {}
+
+    @Override
     public long fairShareBytes() {
         return fairShareBytes;
     }

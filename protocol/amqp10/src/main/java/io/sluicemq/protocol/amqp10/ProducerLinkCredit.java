@@ -74,8 +74,8 @@ final class ProducerLinkCredit {
     // ---- granting credit
 
     private int targetCredit() {
-        if (!estimated && credits != null && credits.isLimited()) {
-            // The message size is still unknown, so more credit could overrun the address limit.
+        if (!estimated && ((credits != null && credits.isLimited()) || connection().client().isResourceAlarmActive())) {
+            // The message size is still unknown, so more credit could overrun the address or memory limit.
             return 1;
         }
         int byBytes = connection().options().windowBytes() / Math.max(1, estimateBytes);
