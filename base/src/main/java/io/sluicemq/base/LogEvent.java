@@ -103,7 +103,7 @@ public enum LogEvent {
     // ---- 3: flow and memory
 
     MEMORY_ALARM(3001, Level.WARN,
-            "Memory alarm: message memory exceeds its limit and producers are blocked. Lists the largest queues."
+            "Memory alarm: message memory exceeds its limit and producers are blocked. Lists the largest holders."
                     + " At most one line per 10 s.",
             "Look for queues without consumers and consumers that do not acknowledge. Otherwise raise"
                     + " `limits.message-memory` or the heap size."),

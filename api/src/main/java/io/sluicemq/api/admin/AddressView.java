@@ -39,10 +39,11 @@ public record AddressView(
      * @param blockedMillis the time its oldest publish has been blocked
      * @param position its position at the gate, starting at 1
      * @param parkedMessages 0 if it is waiting for credit and has sent nothing
+     * @param awaitsResumeThreshold whether its message would fit, but usage must first fall to the resume threshold
      */
     public record BlockedProducer(
             String connection, String producer, String limit, long blockedMillis, int position, int parkedMessages,
-            long parkedBytes) {}
+            long parkedBytes, boolean awaitsResumeThreshold) {}
 
     /**
      * A queue that holds messages of the address.

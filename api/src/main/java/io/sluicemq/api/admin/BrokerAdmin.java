@@ -81,6 +81,9 @@ public interface BrokerAdmin {
     /** Returns the active memory or disk alarm, if any. */
     CompletableFuture<Optional<ResourceAlarmView>> resourceAlarm();
 
+    /** Returns up to five of the largest holders of the exhausted resource, largest first; empty without an alarm. */
+    CompletableFuture<List<ResourceHolderView>> resourceHolders();
+
     /** Returns a bounded number of recent events of each kind, newest first. */
     CompletableFuture<List<BrokerEvent>> events();
 

@@ -364,7 +364,7 @@ public final class AddressStateCollector {
                     : List.of(new BlockedProducer(
                             holder.connection(), holder.producer(), limit,
                             TimeUnit.NANOSECONDS.toMillis(sample.nowNanos() - ticket.sinceNanos()), position,
-                            holder.parkedMessages(), holder.parkedBytes()))));
+                            holder.parkedMessages(), holder.parkedBytes(), ticket.awaitsResumeThreshold()))));
         }
         return parts;
     }

@@ -94,7 +94,7 @@ final class AdminViewMapper {
                 state.waiting().stream()
                         .map(each -> new AddressView.BlockedProducer(
                                 each.connection(), each.producer(), each.limit(), each.waitingMillis(), each.position(),
-                                each.parkedMessages(), each.parkedBytes()))
+                                each.parkedMessages(), each.parkedBytes(), each.awaitsResumeThreshold()))
                         .toList(),
                 state.queues().stream().map(AdminViewMapper::holder).toList());
     }

@@ -27,6 +27,7 @@ import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ResourceAlarmView;
+import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.api.admin.VirtualHostView;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
@@ -36,6 +37,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.memory.LargestHolders;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
@@ -299,6 +301,26 @@ public final class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<Optional<ResourceAlarmView>> resourceAlarm() {
         return contexts[0].alarms.query().thenApply(found -> found.map(AdminViewMapper::alarm));
+    }
+
+    @Override
+    public CompletableFuture<List<ResourceHolderView>> resourceHolders() {
+        List<CompletableFuture<List<ResourceHolderView>>> parts = new ArrayList<>();
+        for (LoopContext context : contexts) {
+            parts.add(BatchedLoopQuery.query(context.loop, () -> resourceHolders(context)));
+        }
+        return BatchedLoopQuery.concat(parts).thenApply(all -> {
+            LargestHolders largest = new LargestHolders();
+            largest.addAll(all);
+            return largest.list();
+        });
+    }
+
+    private static List<ResourceHolderView> resourceHolders(LoopContext context) {
+        if (context.alarms.hasMemoryAlarm()) {
+            return context.memory.holders().largestInMemory();
+        }
+        return context.alarms.hasDiskAlarm() ? context.memory.holders().largestQueues() : List.of();
     }
 
     @Override

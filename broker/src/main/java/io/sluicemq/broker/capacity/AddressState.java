@@ -38,6 +38,7 @@ public record AddressState(
      * @param waitingMillis how long the oldest publish has been blocked
      * @param position one-based position at the gate
      * @param parkedMessages blocked publishes; 0 if the producer is only waiting for credit
+     * @param awaitsResumeThreshold whether its message would fit, but usage must first fall to the resume threshold
      */
     public record BlockedProducer(
             String connection,
@@ -46,7 +47,8 @@ public record AddressState(
             long waitingMillis,
             int position,
             int parkedMessages,
-            long parkedBytes) {}
+            long parkedBytes,
+            boolean awaitsResumeThreshold) {}
 
     /**
      * A queue of the address and its consumers.

@@ -196,7 +196,7 @@ public final class BlockedProducerGate {
             usage.clearPendingWakeup();
             Set<CapacityRequest> waiters = internal.isEmpty() ? producers : internal;
             CapacityRequest next = waiters.iterator().next();
-            if (awaitingResume && !next.internal() && isAboveResumeThreshold() && !drained.getAsBoolean()) {
+            if (awaitingResume && !next.internal() && account.isAboveResumeThreshold() && !drained.getAsBoolean()) {
                 return;
             }
             if (!usage.tryAcquireForWaiter(next.minBytes(), next.minMessages())) {
@@ -229,16 +229,6 @@ public final class BlockedProducerGate {
 
     private static long fairShare(long limit, long used, long wanted, int waiting) {
         return limit == BoundedUsage.UNLIMITED ? wanted : Math.min(wanted, (limit - used) / waiting);
-    }
-
-    private boolean isAboveResumeThreshold() {
-        int percent = account.limits().resumeThresholdPercent();
-        return isAbove(usage.usedBytes(), usage.maxBytes(), percent)
-                || isAbove(usage.usedMessages(), usage.maxMessages(), percent);
-    }
-
-    private static boolean isAbove(long used, long limit, int percent) {
-        return limit != BoundedUsage.UNLIMITED && used > (long) (limit * (percent / 100.0));
     }
 
     private void log(CapacityRequest ticket) {

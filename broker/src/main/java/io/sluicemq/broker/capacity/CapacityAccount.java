@@ -236,6 +236,20 @@ public final class CapacityAccount {
         return usage.usedBytes() > usage.maxBytes() || usage.usedMessages() > usage.maxMessages();
     }
 
+    boolean fits(long bytes, long messages) {
+        return usage.usedBytes() + bytes <= usage.maxBytes() && usage.usedMessages() + messages <= usage.maxMessages();
+    }
+
+    boolean isAboveResumeThreshold() {
+        int percent = limits().resumeThresholdPercent();
+        return isAbove(usage.usedBytes(), usage.maxBytes(), percent)
+                || isAbove(usage.usedMessages(), usage.maxMessages(), percent);
+    }
+
+    private static boolean isAbove(long used, long limit, int percent) {
+        return limit != BoundedUsage.UNLIMITED && used > (long) (limit * (percent / 100.0));
+    }
+
     /** Whether incoming messages need a reservation. */
     public boolean isLimited() {
         return usage.isLimited() || parent != null;

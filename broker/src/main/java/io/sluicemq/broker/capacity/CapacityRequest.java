@@ -84,6 +84,11 @@ public final class CapacityRequest {
         return sinceNanos;
     }
 
+    /** Whether this waiting request would fit, but usage is above the resume threshold. Callable on any loop. */
+    public boolean awaitsResumeThreshold() {
+        return !internal && account.fits(minBytes, minMessages) && account.isAboveResumeThreshold();
+    }
+
     AddressLimits limits() {
         return limits;
     }

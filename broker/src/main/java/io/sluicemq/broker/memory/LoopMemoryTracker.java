@@ -17,8 +17,8 @@ public final class LoopMemoryTracker {
     private static final long MAX_RESIDENT_BYTES = 4L << 20;
 
     final Loop loop;
-    final Collection<Queue> queues;
     final ResourceAlarmMonitor alarms;
+    private final Collection<Queue> queues;
     private final MemoryBudget budget;
     private final LoopCounters counters;
     private final MemoryHolderTracker holders;

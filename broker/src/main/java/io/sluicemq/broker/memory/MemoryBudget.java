@@ -2,6 +2,7 @@ package io.sluicemq.broker.memory;
 
 import io.sluicemq.api.ProducerOperations.Reservation;
 import io.sluicemq.base.ConcurrentCounter;
+import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -67,7 +68,7 @@ public final class MemoryBudget {
     private int suppressed;
     private Loop.Timer logTimer;
     private int pendingReports;
-    private LargestQueueReport largest = LargestQueueReport.NONE;
+    private LargestHolders largest;
 
     public MemoryBudget(long budgetBytes, Loop home) {
         this.budgetBytes = budgetBytes;
@@ -131,7 +132,7 @@ public final class MemoryBudget {
         grantNext();
     }
 
-    /** Collects each loop's largest queues and logs the alarm, subject to the rate limit. */
+    /** Collects each loop's largest holders and logs the alarm, subject to the rate limit. */
     private void logAlarm() {
         if (pendingReports > 0) {
             return;
@@ -147,11 +148,12 @@ public final class MemoryBudget {
         nextLogNanos = now + TimeUnit.SECONDS.toNanos(LOG_SECONDS);
         int others = suppressed;
         suppressed = 0;
-        largest = LargestQueueReport.NONE;
+        largest = new LargestHolders();
         pendingReports = loops.size();
         for (LoopMemoryTracker memory : loops) {
-            home.send(memory.loop, () -> {
-                LargestQueueReport found = LargestQueueReport.of(memory.queues);
+            // Use a separate task: the caller may be a queue in the middle of an update.
+            memory.loop.execute(() -> {
+                List<ResourceHolderView> found = memory.holders().largestInMemory();
                 memory.loop.send(home, () -> onReport(found, others));
             });
         }
@@ -164,16 +166,17 @@ public final class MemoryBudget {
         }
     }
 
-    private void onReport(LargestQueueReport found, int others) {
-        largest = largest.merge(found);
+    private void onReport(List<ResourceHolderView> found, int others) {
+        largest.addAll(found);
         pendingReports--;
         if (pendingReports > 0) {
             return;
         }
+        List<String> holders = largest.list().stream().map(ResourceHolderView::description).toList();
         LogEvent.MEMORY_ALARM.log(LOG,
                 "Memory alarm raised; producers are blocked. Message memory exceeds the budget of {} MiB{}{}",
                 budgetBytes >> 20,
-                largest.describe(),
+                holders.isEmpty() ? "" : "; largest holders: " + String.join("; ", holders),
                 others == 0 ? "" : " (" + others + " similar lines suppressed)");
         alarmLogged = true;
         if (!blocking) {

@@ -1,10 +1,13 @@
 package io.sluicemq.broker.memory;
 
+import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.Queue;
 import java.util.Collection;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 
 /**
  * During a memory alarm, marks the queues of one loop that exceed their share of the budget, which blocks their
@@ -23,6 +26,7 @@ public final class MemoryHolderTracker {
     private final MemoryBudget budget;
     private final Loop loop;
     private final Collection<Queue> queues;
+    private Consumer<LargestHolders> sessions;
     private boolean alarm;
     private Loop.Timer scanTimer;
     private boolean refreshScheduled;
@@ -31,6 +35,26 @@ public final class MemoryHolderTracker {
         this.budget = budget;
         this.loop = loop;
         this.queues = queues;
+    }
+
+    /** Sets the action that adds this loop's sessions to a report. Call once, before the loop has work. */
+    public void sessions(Consumer<LargestHolders> addSessions) {
+        sessions = addSessions;
+    }
+
+    /** Returns this loop's queues and connections that use the most message memory. */
+    public List<ResourceHolderView> largestInMemory() {
+        LargestHolders largest = new LargestHolders();
+        queues.forEach(queue -> largest.add(queue, queue.memoryBytes() + queue.presettledBytes()));
+        sessions.accept(largest);
+        return largest.list();
+    }
+
+    /** Returns this loop's largest queues, counting paged messages too. */
+    public List<ResourceHolderView> largestQueues() {
+        LargestHolders largest = new LargestHolders();
+        queues.forEach(queue -> largest.add(queue, queue.account().usedBytes()));
+        return largest.list();
     }
 
     void onAlarmChanged(boolean active) {

@@ -159,6 +159,10 @@ public final class ServerSession
                         + (userLimit <= hostLimit ? user() : host.name()) + "', sent by " + this);
     }
 
+    String describeMemory() {
+        return bufferedBytes + " bytes buffered, " + (alarm.memoryBytes() - bufferedBytes) + " in transactions";
+    }
+
     SessionAlarmState alarm() {
         return alarm;
     }

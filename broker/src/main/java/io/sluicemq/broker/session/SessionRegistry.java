@@ -15,6 +15,7 @@ import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.memory.LargestHolders;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -48,6 +49,15 @@ public final class SessionRegistry {
         this.credits = credits;
         this.peers = peers;
         context.alarms.listener(this::refreshAlarms);
+        context.memory.holders().sessions(this::addHolders);
+    }
+
+    private void addHolders(LargestHolders largest) {
+        for (ServerSession session : sessions) {
+            largest.add(
+                    session.virtualHost(), session.alarm().memoryBytes(), () -> "connection " + session,
+                    session::describeMemory);
+        }
     }
 
     public CreditRegistry credits() {

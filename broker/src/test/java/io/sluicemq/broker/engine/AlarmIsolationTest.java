@@ -6,7 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -47,7 +49,7 @@ class AlarmIsolationTest {
 
     private void scheduleUntilBlocked(TestClient client, String queue) {
         long tomorrow = client.loop.currentTimeMillis() + TimeUnit.DAYS.toMillis(1);
-        publishUntilBlocked(client, 200, () -> persistent(queue, "m").notBefore(tomorrow));
+        publishUntilBlocked(client, 200, () -> persistent("", queue, "m").notBefore(tomorrow));
     }
 
     private void assertOnlyTheProducerIsBlocked() {
@@ -109,10 +111,34 @@ class AlarmIsolationTest {
         assertThat(isBlocked(bystander)).isFalse();
     }
 
+    private List<String> holders() {
+        var holders = broker.engine.operations(null).resourceHolders();
+        broker.settle();
+        return holders.join().stream().map(ResourceHolderView::description).toList();
+    }
+
+    @Test
+    void shouldNameTheLargestHoldersOfMemory() {
+        bystander.consumes("own", 0);
+        bystander.publishes(message("", "own", "x".repeat(10_240)));
+        assertThat(holders()).isEmpty();
+        producer.does(() -> producer.client.addBufferedBytes(BUDGET + 1));
+        assertThat(holders()).containsExactly(
+                "connection test (1 MiB, 1048577 bytes buffered, 0 in transactions)",
+                "queue 'own' in vhost '/' (10 KiB, 0 ready, 0 scheduled, 1 unacknowledged, consumers: 1,"
+                        + " consumer 'tag' of test holds 1)");
+    }
+
+    @Test
+    void shouldNameTheLargestQueuesOnAFullDisk() {
+        fillDisk();
+        assertThat(holders()).singleElement().asString().startsWith("queue 'q'");
+    }
+
     private void fillDisk() {
         broker.disk.setCapacityBytes(broker.disk.usedBytes() + (100 << 10));
-        publishUntilBlocked(producer, 1, () -> persistent("q", "x".repeat(4_000)));
-        assertThat(producer.publishesConfirmed(persistent("q", "parked")).done).isFalse();
+        publishUntilBlocked(producer, 1, () -> persistent("", "q", "x".repeat(4_000)));
+        assertThat(producer.publishesConfirmed(persistent("", "q", "parked")).done).isFalse();
     }
 
     @Test

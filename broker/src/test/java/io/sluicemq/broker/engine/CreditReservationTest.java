@@ -552,6 +552,18 @@ class CreditReservationTest {
     }
 
     @Test
+    void shouldReportAProducerThatWaitsOnlyForTheResumeThreshold() {
+        first.declares("q", Map.of());
+        messagesLimit(10);
+        for (int i = 0; i < 11; i++) {
+            first.publishes(sized("q"));
+        }
+        assertThat(state().waiting().getFirst().awaitsResumeThreshold()).isFalse();
+        first.consumes("q", 1).settles(0, Outcome.ACCEPTED);
+        assertThat(state().waiting().getFirst().awaitsResumeThreshold()).isTrue();
+    }
+
+    @Test
     void shouldReportBlockedProducersAndReservedCredit() {
         first.declares("q", Map.of());
         messagesLimit(4);

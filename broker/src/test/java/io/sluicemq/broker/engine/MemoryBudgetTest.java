@@ -31,7 +31,8 @@ class MemoryBudgetTest {
             purge();
             assertThat(log.messages(Level.INFO)).containsExactly(
                     "Memory alarm raised; producers are blocked. Message memory exceeds the budget of 1 MiB;"
-                            + " most ready messages: queue 'large' in vhost '/' (4 messages, 1 MiB, consumers: 0)",
+                            + " largest holders: queue 'large' in vhost '/'"
+                            + " (1 MiB, 4 ready, 0 scheduled, 0 unacknowledged, consumers: 0)",
                     "Memory alarm cleared; producers resume. Usage: 0 MiB, blocked for 250 ms");
         }
     }

@@ -32,6 +32,7 @@ final class BlockedProducerReport {
         if (alarm != null) {
             text.lines.add("Resource alarm: " + alarm.blocked() + " blocked for "
                     + UnitFormat.millis(alarm.sinceMillis()) + ": " + alarm.reason());
+            report.holders().forEach(holder -> text.lines.add("  held by " + holder.description()));
         }
         if (report.addresses().isEmpty()) {
             text.lines.add(subject == null
@@ -153,6 +154,9 @@ final class BlockedProducerReport {
                         ? ""
                         : ", with " + UnitFormat.count(blocked.parkedMessages(), "message")
                                 + ", " + UnitFormat.bytes(blocked.parkedBytes())));
+        if (blocked.awaitsResumeThreshold()) {
+            lines.add("     its message would fit, but producers resume only when usage falls to the resume-threshold");
+        }
     }
 
     private void queues(List<QueueUsage> queues) {

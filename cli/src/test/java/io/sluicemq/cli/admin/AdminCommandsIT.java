@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.AddressView.ConsumerUsage;
 import io.sluicemq.api.admin.AddressView.QueueUsage;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.ResourceAlarmView;
+import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.cli.text.UnitFormat;
 import io.sluicemq.management.AdminSocket;
@@ -70,11 +71,11 @@ class AdminCommandsIT {
                         993_280, 97, 993_280, 2_048, 2, 0, 3,
                         List.of(
                                 new BlockedProducer("10.0.0.1:5000 -> 10.0.0.2:5672", "channel 2",
-                                        "max-size-bytes 1000000", 4_230, 1, 12, 122_880),
+                                        "max-size-bytes 1000000", 4_230, 1, 12, 122_880, false),
                                 new BlockedProducer("10.0.0.3:6000 -> 10.0.0.2:5672", "channel 1",
-                                        "max-size-bytes 1000000", 200_000, 2, 1, 1_024),
+                                        "max-size-bytes 1000000", 200_000, 2, 1, 1_024, false),
                                 new BlockedProducer("10.0.0.5:6000 -> 10.0.0.2:5672", "credit of link 'l'",
-                                        "max-size-bytes 1000000", 1_000, 3, 0, 0)),
+                                        "max-size-bytes 1000000", 1_000, 3, 0, 0, false)),
                         List.of(
                                 new QueueUsage("orders", 90, 0, 7, false, List.of(
                                         new ConsumerUsage("10.0.0.4:7000 -> 10.0.0.2:5672", "ctag1", 7,
@@ -120,6 +121,18 @@ class AdminCommandsIT {
                 "No producer is blocked and no address is full.",
                 "No address or blocked connection matches 'orders'.");
         assertThat(requests.getLast().get("subject").asString()).isEqualTo("orders");
+    }
+
+    @Test
+    void shouldNameTheLargestHolders() {
+        var alarm = new ResourceAlarmView("no memory", 4_230, "producers of the largest holders");
+        var holder = new ResourceHolderView("/", 1 << 20, "queue 'q'");
+        response.complete(new AddressReport(List.of(), 0, alarm, List.of(holder)).toJson());
+
+        assertThat(run(new WhyBlockedCommand())).isZero();
+
+        assertThat(out.toString().lines()).startsWith(
+                "Resource alarm: producers of the largest holders blocked for 4.2 s: no memory", "  held by queue 'q'");
     }
 
     @Test
@@ -181,7 +194,7 @@ class AdminCommandsIT {
     void shouldTruncateLongLists() {
         List<BlockedProducer> many = Stream.iterate(1, i -> i + 1)
                 .limit(50)
-                .map(i -> new BlockedProducer("c" + i, "channel 1", "max-size-messages 1", 5, i, 1, 10))
+                .map(i -> new BlockedProducer("c" + i, "channel 1", "max-size-messages 1", 5, i, 1, 10, false))
                 .toList();
         respond(new AddressView(
                 "orders", "orders", "virtual host",

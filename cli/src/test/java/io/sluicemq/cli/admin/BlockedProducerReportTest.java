@@ -52,8 +52,8 @@ class BlockedProducerReportTest {
     @Test
     void shouldListOnlyProducersOfRequestedConnection() {
         List<BlockedProducer> producers = List.of(
-                new BlockedProducer("1.2.3.4:5 -> b", "channel 1", "max-size-bytes 100", 10, 1, 2, 30),
-                new BlockedProducer("1.2.3.4:6 -> b", "channel 1", "max-size-bytes 100", 10, 2, 2, 30));
+                new BlockedProducer("1.2.3.4:5 -> b", "channel 1", "max-size-bytes 100", 10, 1, 2, 30, false),
+                new BlockedProducer("1.2.3.4:6 -> b", "channel 1", "max-size-bytes 100", 10, 2, 2, 30, false));
 
         assertThat(lines("4:6", producers, List.of()).toString()).contains("1.2.3.4:6").doesNotContain("1.2.3.4:5");
         assertThat(lines("orders", producers, List.of()).toString()).contains("1.2.3.4:5", "1.2.3.4:6");

@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.AddressView.QueueUsage;
 import io.sluicemq.api.admin.AddressView.SlowConsumerRule;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.ResourceAlarmView;
+import io.sluicemq.api.admin.ResourceHolderView;
 import java.util.List;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
@@ -18,16 +19,29 @@ import tools.jackson.databind.node.ObjectNode;
  *
  * @param omitted the number of further addresses that did not fit the response
  * @param alarm the active resource alarm; null if there is none
+ * @param holders the largest holders of the alarm's resource
  */
-public record AddressReport(List<AddressView> addresses, int omitted, ResourceAlarmView alarm) {
+public record AddressReport(
+        List<AddressView> addresses, int omitted, ResourceAlarmView alarm, List<ResourceHolderView> holders) {
+
+    public AddressReport(List<AddressView> addresses, int omitted, ResourceAlarmView alarm) {
+        this(addresses, omitted, alarm, List.of());
+    }
 
     public ObjectNode toJson() {
         ObjectNode json = ApiJson.object();
         json.putArray("addresses").addAll(addresses.stream().map(address -> toJson(address)).toList());
         json.put("left_out", omitted).putNull("shortage");
         if (alarm != null) {
-            json.putObject("shortage").put("reason", alarm.reason()).put("since_ms", alarm.sinceMillis())
-                    .put("blocked", alarm.blocked());
+            ArrayNode largest = json.putObject("shortage")
+                    .put("reason", alarm.reason())
+                    .put("since_ms", alarm.sinceMillis())
+                    .put("blocked", alarm.blocked())
+                    .putArray("holders");
+            holders.forEach(each -> largest.addObject()
+                    .put("vhost", each.virtualHost())
+                    .put("bytes", each.bytes())
+                    .put("description", each.description()));
         }
         return json;
     }
@@ -52,6 +66,7 @@ public record AddressReport(List<AddressView> addresses, int omitted, ResourceAl
                 .put("producer", each.producer())
                 .put("limit", each.limit())
                 .put("waiting_ms", each.blockedMillis())
+                .put("awaits_resume_threshold", each.awaitsResumeThreshold())
                 .put("parked_messages", each.parkedMessages())
                 .put("parked_bytes", each.parkedBytes()));
         ArrayNode queues = json.putArray("queues");
@@ -118,7 +133,13 @@ public record AddressReport(List<AddressView> addresses, int omitted, ResourceAl
                         ? new ResourceAlarmView(
                                 alarm.path("reason").asString(), alarm.path("since_ms").asLong(),
                                 alarm.path("blocked").asString(ResourceAlarmView.ALL_PRODUCERS))
-                        : null);
+                        : null,
+                alarm.path("holders").valueStream().map(AddressReport::readHolder).toList());
+    }
+
+    private static ResourceHolderView readHolder(JsonNode json) {
+        return new ResourceHolderView(
+                json.path("vhost").asString(), json.path("bytes").asLong(), json.path("description").asString());
     }
 
     /** Parses items of {@code /api/addresses}. */
@@ -145,7 +166,7 @@ public record AddressReport(List<AddressView> addresses, int omitted, ResourceAl
         return new BlockedProducer(
                 json.path("connection").asString(), json.path("producer").asString(), json.path("limit").asString(),
                 json.path("waiting_ms").asLong(), json.path("position").asInt(), json.path("parked_messages").asInt(),
-                json.path("parked_bytes").asLong());
+                json.path("parked_bytes").asLong(), json.path("awaits_resume_threshold").asBoolean(false));
     }
 
     private static QueueUsage readQueue(JsonNode json) {

@@ -5,6 +5,7 @@ import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ResourceAlarmView;
+import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.ServerAdmin.ReloadView;
 import io.sluicemq.api.users.AdminRole;
@@ -133,7 +134,15 @@ final class FlowControlHttpRoutes {
                         .thenComparing(AddressView::address))
                 .limit(ListPaginator.MAX_UNPAGED)
                 .toList();
-        return ApiResponse.of(new AddressReport(visible, omitted, call.await(alarmFuture).orElse(null)).toJson());
+        ResourceAlarmView alarm = call.await(alarmFuture).orElse(null);
+        return ApiResponse.of(
+                new AddressReport(visible, omitted, alarm, alarm == null ? List.of() : visibleHolders(call)).toJson());
+    }
+
+    private List<ResourceHolderView> visibleHolders(ApiRequest call) {
+        return call.await(broker.resourceHolders()).stream()
+                .filter(each -> call.login().user().canAccess(each.virtualHost()))
+                .toList();
     }
 
     /** Returns addresses named {@code subject} and addresses that block a connection whose name contains it. */

@@ -74,6 +74,7 @@ export function explainBlocking(address) {
                 + f.duration(each.waiting_ms) + ' by ' + each.limit
                 + (each.parked_messages > 0 ? ', with ' + f.plural(each.parked_messages, 'message') + ' ('
                     + f.bytes(each.parked_bytes) + ')' : ', waiting for credit')
+                + (each.awaits_resume_threshold ? '; its message would fit, but usage must first fall to the resume threshold' : '')
                 + (waiting.length > 1 ? '; position ' + each.position + ' of ' + waiting.length : '') + '.')),
             waiting.length > MAX_ITEMS && h('li', {key: 'more'}, 'And ' + f.plural(waiting.length - MAX_ITEMS, 'producer') + ' more.')),
         h('div', {class: 'advice'}, h('b', null, 'To free capacity:'), h('ul', null, unblockAdvice(address), raiseLimitAdvice(address))));
@@ -90,6 +91,8 @@ export function blockedPanel(why, overview) {
     return panel('Blocked producers',
         shortage && h('p', null, chip('bad', shortage.blocked + ' blocked'), ' ' + shortage.reason
             + (why.shortage ? ', for ' + f.duration(why.shortage.since_ms) : '') + '.'),
+        why.shortage?.holders.length > 0 && h('ul', null, why.shortage.holders.map((each, index) =>
+            h('li', {key: 'holder ' + index}, 'Held by ' + each.description + '.'))),
         shown.slice(0, MAX_ITEMS).map(explainBlocking),
         shown.length + why.left_out > MAX_ITEMS && h('p', null, h('a', {href: '#/addresses?sort=waiting_producers&reverse=true'},
             f.plural(shown.length + why.left_out - MAX_ITEMS, 'address', 'addresses') + ' more')));

@@ -1,0 +1,54 @@
+package io.sluicemq.broker.memory;
+
+import io.sluicemq.api.admin.ResourceHolderView;
+import io.sluicemq.broker.queue.Queue;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.Supplier;
+
+/** Selects the largest holders of memory or disk space, for the log and {@code why}. Not thread-safe. */
+public final class LargestHolders {
+
+    private static final int MAX_HOLDERS = 5;
+    private static final long MIN_BYTES = 1024;
+
+    private final List<ResourceHolderView> largest = new ArrayList<>();
+
+    /** Returns the holders, largest first. */
+    public List<ResourceHolderView> list() {
+        return List.copyOf(largest);
+    }
+
+    public void addAll(List<ResourceHolderView> holders) {
+        largest.addAll(holders);
+        largest.sort(Comparator.comparingLong(ResourceHolderView::bytes).reversed());
+        largest.subList(Math.min(MAX_HOLDERS, largest.size()), largest.size()).clear();
+    }
+
+    /** Adds a candidate. Its name and details are formatted only if it is among the largest so far. */
+    public void add(String virtualHost, long bytes, Supplier<String> name, Supplier<String> details) {
+        if (bytes >= MIN_BYTES && (largest.size() < MAX_HOLDERS || bytes > largest.getLast().bytes())) {
+            String size = bytes < 1 << 20 ? (bytes >> 10) + " KiB" : (bytes >> 20) + " MiB";
+            addAll(List.of(
+                    new ResourceHolderView(virtualHost, bytes, name.get() + " (" + size + ", " + details.get() + ")")));
+        }
+    }
+
+    /** Call on the queue's loop. */
+    void add(Queue queue, long bytes) {
+        add(queue.account().virtualHost(), bytes, queue::toString, () -> describe(queue));
+    }
+
+    private static String describe(Queue queue) {
+        List<Queue.ConsumerSample> consumers = queue.consumers();
+        String unacknowledged = consumers.stream()
+                .filter(each -> each.unsettledMessages() > 0)
+                .max(Comparator.comparingInt(Queue.ConsumerSample::unsettledMessages))
+                .map(each -> ", consumer '" + each.tag() + "' of " + each.connection() + " holds "
+                        + each.unsettledMessages())
+                .orElse("");
+        return queue.ready() + " ready, " + queue.delayed() + " scheduled, " + queue.unsettled()
+                + " unacknowledged, consumers: " + consumers.size() + unacknowledged;
+    }
+}
