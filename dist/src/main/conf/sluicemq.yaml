@@ -94,6 +94,9 @@ users:
     #virtual-hosts: [/]
     # Allow logins only from the broker's machine.
     #loopback-only: false
+    # Allow another SluiceMQ broker to run [bridges and federations](links.md) as this user, and to forward
+    # messages with other users' IDs. The user's permissions still apply.
+    #link: false
     # Admin role. `monitor`: read-only. `operator`: also manages queues and connections. `administrator`: also
     # manages users and permissions. If unset, the user has no admin access.
     #role: monitor
@@ -277,3 +280,106 @@ virtual-host-limits:
     #max-queues: 10000
     # Maximum message size in the virtual host. `limits.max-message-size` also applies.
     #max-message-size: 1MiB
+
+# Links that send messages to another broker; see [links](links.md).
+bridges:
+  # Name of the entry, unique across `bridges` and `federations`.
+  #- name: site-b
+    # URLs of the other broker, tried in turn.
+    #urls: [amqps://b.example]
+    # User on the other broker. If unset, the link uses its TLS certificate or logs in anonymously.
+    #user: link
+    # Password of `user`. A variable such as `SLUICEMQ__BRIDGES__SITE_B__PASSWORD` can also set it.
+    #password: "change me"
+    # File whose first line is the password, instead of `password`. A reload reads it again.
+    #password-file: link.password
+    # Patterns of queue names, as in `address-settings`. Exclusive, temporary and subscription queues never
+    # match.
+    #queues: [orders.#]
+    # Patterns of topic names. A message crosses the link once, however many subscribers it has.
+    #topics: []
+    # Patterns of names to leave out.
+    #exclude: []
+    # `on-demand`: forward while the remote queue has consumers; requires a SluiceMQ peer. `always`: forward
+    # regardless, and create the queues that are named without wildcards.
+    #forward: on-demand
+    # `always-sync`: remove a message when the peer has accepted it. `always-async`: remove it when it is sent
+    # (at most once). `auto`: sync for persistent messages, async for others.
+    #remote-dispatch-type: always-sync
+    # Maximum messages granted or unsettled per queue.
+    #prefetch-size: 1000
+    # Also run the entry in the opposite direction, on the same connection. Requires a SluiceMQ peer.
+    #duplex: false
+    # Maximum number of links that a message or a consumer's demand crosses.
+    #max-hops: 1
+    # Local virtual host.
+    #virtual-host: /
+    # Virtual host on the other broker. If unset, that broker's default.
+    #remote-virtual-host: /
+    # Address on the other broker, where `{name}` stands for the local name. If unset, the convention of that
+    # broker's product.
+    #remote-address: "/queues/{name}"
+    # Maximum delay between attempts. The delay starts at 100 ms and doubles, with jitter.
+    #max-retry-interval: 5s
+    # Time after which in-doubt messages become ready again, which can duplicate them.
+    #in-doubt-timeout: none
+    # Settings for `amqps` URLs. The peer's certificate must always match the host in the URL.
+    #tls:
+      # PEM file with the CAs trusted to issue the peer's certificate. If unset, the JVM's trust store.
+      #ca: ca.pem
+      # PEM file with the client certificate, followed by any intermediate certificates.
+      #certificate: link.pem
+      # PEM file with the private key, in unencrypted PKCS#8 format.
+      #key: link.key
+      # Minimum TLS version.
+      #min-version: "1.2"
+
+# Links that pull messages from another broker; see [links](links.md).
+federations:
+  # Name of the entry, unique across `bridges` and `federations`.
+  #- name: site-b
+    # URLs of the other broker, tried in turn.
+    #urls: [amqps://b.example]
+    # User on the other broker. If unset, the link uses its TLS certificate or logs in anonymously.
+    #user: link
+    # Password of `user`. A variable such as `SLUICEMQ__BRIDGES__SITE_B__PASSWORD` can also set it.
+    #password: "change me"
+    # File whose first line is the password, instead of `password`. A reload reads it again.
+    #password-file: link.password
+    # Patterns of queue names, as in `address-settings`. Exclusive, temporary and subscription queues never
+    # match.
+    #queues: [orders.#]
+    # Patterns of topic names. A message crosses the link once, however many subscribers it has.
+    #topics: []
+    # Patterns of names to leave out.
+    #exclude: []
+    # 0 pulls batches only while local consumers have excess capacity. A larger value is a fixed window, which
+    # is open while the queue has consumers.
+    #consumer-window-size: 0
+    # Maximum messages granted or unsettled per queue.
+    #prefetch-size: 1000
+    # Also run the entry in the opposite direction, on the same connection. Requires a SluiceMQ peer.
+    #duplex: false
+    # Maximum number of links that a message or a consumer's demand crosses.
+    #max-hops: 1
+    # Local virtual host.
+    #virtual-host: /
+    # Virtual host on the other broker. If unset, that broker's default.
+    #remote-virtual-host: /
+    # Address on the other broker, where `{name}` stands for the local name. If unset, the convention of that
+    # broker's product.
+    #remote-address: "/queues/{name}"
+    # Maximum delay between attempts. The delay starts at 100 ms and doubles, with jitter.
+    #max-retry-interval: 5s
+    # Time after which in-doubt messages become ready again, which can duplicate them.
+    #in-doubt-timeout: none
+    # Settings for `amqps` URLs. The peer's certificate must always match the host in the URL.
+    #tls:
+      # PEM file with the CAs trusted to issue the peer's certificate. If unset, the JVM's trust store.
+      #ca: ca.pem
+      # PEM file with the client certificate, followed by any intermediate certificates.
+      #certificate: link.pem
+      # PEM file with the private key, in unencrypted PKCS#8 format.
+      #key: link.key
+      # Minimum TLS version.
+      #min-version: "1.2"

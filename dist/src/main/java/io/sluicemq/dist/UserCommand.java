@@ -169,6 +169,9 @@ final class UserCommand implements Runnable {
         @Option(names = "--loopback-only", description = "Allow logins only from the broker's machine.")
         private boolean loopbackOnly;
 
+        @Option(names = "--link", description = "Allow another broker to run bridges and federations as this user.")
+        private boolean link;
+
         @Option(names = "--no-password", description = "Allow only client certificate logins.")
         private boolean noPassword;
 
@@ -182,7 +185,7 @@ final class UserCommand implements Runnable {
         public Integer call() {
             Optional<String> password = noPassword ? Optional.empty() : Optional.of(secret.read());
             return location.edit(editor -> editor.add(
-                    name, new UserChange(password, Optional.ofNullable(role), loopbackOnly),
+                    name, new UserChange(password, Optional.ofNullable(role), loopbackOnly).withLink(link),
                     all == null ? List.of() : all));
         }
     }
@@ -224,6 +227,10 @@ final class UserCommand implements Runnable {
                 description = "Allow logins only from the broker's machine, or from anywhere.")
         private Boolean loopbackOnly;
 
+        @Option(names = "--link", negatable = true,
+                description = "Allow or forbid another broker to run bridges and federations as this user.")
+        private Boolean link;
+
         @Option(names = "--max-connections", paramLabel = "N",
                 description = "Maximum connections. For every limit, -1 means unlimited.")
         private String maxConnections;
@@ -248,7 +255,7 @@ final class UserCommand implements Runnable {
         public Integer call() {
             Optional<AdminRole> changed = noRole ? Optional.empty() : role == null ? null : Optional.of(role);
             return location.edit(editor -> editor.alter(
-                    name, new UserChange(null, changed, loopbackOnly), limits()));
+                    name, new UserChange(null, changed, loopbackOnly).withLink(link), limits()));
         }
 
         private Map<UserLimit, String> limits() {

@@ -1,5 +1,6 @@
 package io.sluicemq.server;
 
+import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
@@ -8,6 +9,7 @@ import io.sluicemq.base.option.Option;
 import io.sluicemq.security.UserAccountsSnapshot;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.HttpConfigKeys;
+import io.sluicemq.server.config.LinkConfigReader;
 import io.sluicemq.server.config.ListenerConfig;
 import io.sluicemq.server.config.ListenerConfigKeys;
 import io.sluicemq.server.config.RequiredOptionValidator;
@@ -53,11 +55,12 @@ record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride>
      * @param tls TLS material by listener name or {@link #HTTP}; no entry for plain TCP
      * @param stored the contents of the users file, or null
      * @param users the configured and stored users combined
+     * @param links the bridges and federations, with the contents of their password and TLS files
      */
     record LoadedConfig(
             ReloadableConfig source, ConfigValues settings, ServerConfig config, Map<String, TlsServerContext> tls,
             UsersFileContents stored,
-            UserAccountsSnapshot users) {
+            UserAccountsSnapshot users, List<LinkConfig> links) {
 
         /** Null for plain HTTP. */
         TlsServerContext httpTls() {
@@ -80,7 +83,8 @@ record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride>
         }
         ServerConfig config = ServerConfig.of(settings, problems);
         UsersFileContents stored = stored(config);
-        return new LoadedConfig(this, settings, config, tls(settings, config), stored, users(settings, config, stored));
+        return new LoadedConfig(this, settings, config, tls(settings, config), stored, users(settings, config, stored),
+                LinkConfigReader.read(settings));
     }
 
     /** Returns null if the users file is optional and absent. */

@@ -19,6 +19,7 @@ import io.sluicemq.api.ChunkedOutput;
 import io.sluicemq.api.Protocol;
 import io.sluicemq.api.ProtocolEngine;
 import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.TaskFailureHandler;
@@ -108,6 +109,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     private long receivedBytes;
     private long sentBytes;
+    private String failure;
     private boolean authenticated;
     private boolean closing;
     private boolean finishing;
@@ -343,6 +345,23 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             rejectProtocol();
         }
         return false;
+    }
+
+    /** Starts a connection that this broker opened. It has no protocols to detect. */
+    void startOutbound(OutboundConnector.ConnectHandler handler) {
+        channelActive(context);
+        timeout.cancel();
+        name = SocketAddressFormatter.format(channel.localAddress()) + " -> " + peer.address();
+        try {
+            engine = handler.onConnected(this);
+        } catch (RuntimeException | Error e) {
+            fail(e);
+        }
+    }
+
+    @Override
+    public String failure() {
+        return failure;
     }
 
     private void rejectProtocol() {
@@ -661,7 +680,10 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     @Override
     public void exceptionCaught(ChannelHandlerContext caught, Throwable cause) {
-        if (cause instanceof DecoderException) { // TLS is the only decoder in the pipeline
+        if (protocols.isEmpty() && (cause instanceof DecoderException || cause instanceof IOException)) {
+            failure = failure == null ? TcpConnector.describe(cause) : failure; // the link logs it
+            abort();
+        } else if (cause instanceof DecoderException) { // TLS is the only decoder in the pipeline
             if (!lastBytesSent) {
                 Throwable reason = cause.getCause() == null ? cause : cause.getCause();
                 connections.tlsFailed(name, reason);

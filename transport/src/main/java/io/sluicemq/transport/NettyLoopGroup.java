@@ -3,9 +3,13 @@ package io.sluicemq.transport;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.ByteBufAllocatorMetricProvider;
 import io.netty.buffer.PooledByteBufAllocator;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelConfig;
+import io.netty.channel.ChannelOption;
 import io.netty.channel.IoEventLoop;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.WriteBufferWaterMark;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
 import io.sluicemq.base.Loop;
@@ -30,6 +34,7 @@ public final class NettyLoopGroup implements AutoCloseable {
     private final List<NettyLoop> loops = new ArrayList<>();
     private final LoopThreadFactory threads = new LoopThreadFactory();
     private final MultiThreadIoEventLoopGroup group;
+    private final ReceiveBufferAllocator receiveBuffers = new ReceiveBufferAllocator();
 
     /**
      * Starts {@code count} event loops.
@@ -107,6 +112,17 @@ public final class NettyLoopGroup implements AutoCloseable {
 
     NettyLoop loop(int index) {
         return loops.get(index);
+    }
+
+    /** Sets the socket options of an accepted or outbound connection. */
+    void configure(Channel channel, ListenerOptions options) {
+        ChannelConfig config = channel.config();
+        config.setAllocator(allocator);
+        config.setRecvByteBufAllocator(receiveBuffers);
+        config.setWriteBufferWaterMark(new WriteBufferWaterMark(options.lowWaterBytes(), options.highWaterBytes()));
+        config.setOption(ChannelOption.TCP_NODELAY, true);
+        config.setOption(ChannelOption.SO_KEEPALIVE, true);
+        config.setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
     }
 
     ByteBufAllocator allocator() {

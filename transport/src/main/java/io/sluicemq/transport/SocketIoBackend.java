@@ -5,8 +5,11 @@ import io.netty.channel.ServerChannel;
 import io.netty.channel.epoll.Epoll;
 import io.netty.channel.epoll.EpollIoHandler;
 import io.netty.channel.epoll.EpollServerSocketChannel;
+import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.DuplexChannel;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.channel.socket.nio.NioSocketChannel;
 
 /** The operating system interface used for socket I/O. */
 public enum SocketIoBackend {
@@ -25,6 +28,11 @@ public enum SocketIoBackend {
         ServerChannel serverChannel() {
             return new EpollServerSocketChannel();
         }
+
+        @Override
+        DuplexChannel clientChannel() {
+            return new EpollSocketChannel();
+        }
     },
     NIO {
         @Override
@@ -41,6 +49,11 @@ public enum SocketIoBackend {
         ServerChannel serverChannel() {
             return new NioServerSocketChannel();
         }
+
+        @Override
+        DuplexChannel clientChannel() {
+            return new NioSocketChannel();
+        }
     };
 
     /** Returns the default: epoll if its native library loads, otherwise NIO. */
@@ -53,4 +66,6 @@ public enum SocketIoBackend {
     abstract IoHandlerFactory handlerFactory();
 
     abstract ServerChannel serverChannel();
+
+    abstract DuplexChannel clientChannel();
 }

@@ -7,7 +7,6 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.ServerChannel;
-import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.ssl.SslHandler;
 import io.sluicemq.api.Protocol;
@@ -123,8 +122,6 @@ public final class TcpListener {
         private final ListenerOptions options;
         private final ListenerConnectionRegistry connections;
         private final SnapshotRef<TlsServerContext> tls;
-        private final ReceiveBufferAllocator receiveBuffers = new ReceiveBufferAllocator();
-        private final WriteBufferWaterMark waterMark;
         private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
         private int next;
 
@@ -137,7 +134,6 @@ public final class TcpListener {
             this.protocols = protocols;
             this.options = options;
             this.connections = connections;
-            this.waterMark = new WriteBufferWaterMark(options.lowWaterBytes(), options.highWaterBytes());
         }
 
         @Override
@@ -150,7 +146,7 @@ public final class TcpListener {
             NettyLoop loop = loops.loop(next);
             next = (next + 1) % loops.size();
             try {
-                configure(accepted);
+                loops.configure(accepted, options);
             } catch (ChannelException e) { // the peer may be gone already
                 discard(accepted, e);
                 return;
@@ -175,15 +171,6 @@ public final class TcpListener {
             LOG.debug("Failed to set up an accepted connection: {}", cause.toString());
             accepted.unsafe().closeForcibly();
             connections.onSetupFailed();
-        }
-
-        private void configure(Channel accepted) {
-            accepted.config().setAllocator(loops.allocator());
-            accepted.config().setRecvByteBufAllocator(receiveBuffers);
-            accepted.config().setWriteBufferWaterMark(waterMark);
-            accepted.config().setOption(ChannelOption.TCP_NODELAY, true);
-            accepted.config().setOption(ChannelOption.SO_KEEPALIVE, true);
-            accepted.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
         }
 
         /** Backs off, because the usual cause is file descriptor exhaustion and an immediate retry would fail. */

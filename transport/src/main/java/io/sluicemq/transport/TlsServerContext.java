@@ -7,28 +7,15 @@ import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslProvider;
 import io.sluicemq.transport.TlsFileException.Part;
-import java.io.ByteArrayInputStream;
-import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.KeyFactory;
 import java.security.MessageDigest;
 import java.security.PrivateKey;
-import java.security.PublicKey;
-import java.security.Signature;
-import java.security.cert.CertificateException;
-import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
-import java.security.spec.PKCS8EncodedKeySpec;
 import java.time.Instant;
 import java.util.Arrays;
-import java.util.Base64;
 import java.util.List;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 
@@ -45,12 +32,12 @@ public final class TlsServerContext {
         Version(String... protocols) {
             this.protocols = protocols;
         }
+
+        /** Returns this version and newer ones by their JSSE names. */
+        public List<String> protocols() {
+            return List.of(protocols);
+        }
     }
-
-    private static final Pattern KEY =
-            Pattern.compile("-----BEGIN PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END PRIVATE KEY-----");
-
-    private static final Pattern OTHER_KEY = Pattern.compile("-----BEGIN ([A-Z0-9 ]+ PRIVATE KEY)-----");
 
     /** Whether clients must present a certificate. */
     public enum ClientAuth {
@@ -98,13 +85,13 @@ public final class TlsServerContext {
         if ((clientCa == null) != (clientAuth == ClientAuth.NONE)) {
             throw new IllegalArgumentException("a client CA must be set if and only if client authentication is on");
         }
-        X509Certificate[] chain = certificates(Part.CERTIFICATE, certificate);
-        PrivateKey privateKey = privateKey(key, chain[0].getPublicKey());
+        X509Certificate[] chain = PemFiles.certificates(Part.CERTIFICATE, certificate);
+        PrivateKey privateKey = PemFiles.privateKey(key, chain[0].getPublicKey());
         SslContextBuilder builder = SslContextBuilder.forServer(privateKey, chain)
                 .sslProvider(SslProvider.JDK)
                 .protocols(minVersion.protocols)
                 .clientAuth(clientAuth.netty);
-        X509Certificate[] issuers = clientCa == null ? new X509Certificate[0] : certificates(Part.CLIENT_CA, clientCa);
+        X509Certificate[] issuers = clientCa == null ? new X509Certificate[0] : PemFiles.certificates(Part.CLIENT_CA, clientCa);
         if (clientCa != null) {
             builder.trustManager(issuers);
         }
@@ -162,74 +149,5 @@ public final class TlsServerContext {
         SslHandler handler = context.newHandler(allocator);
         handler.setHandshakeTimeoutMillis(0);
         return handler;
-    }
-
-    private static X509Certificate[] certificates(Part part, Path file) throws TlsFileException {
-        byte[] bytes = bytes(part, file);
-        try {
-            X509Certificate[] found = CertificateFactory.getInstance("X.509")
-                    .generateCertificates(new ByteArrayInputStream(bytes))
-                    .toArray(X509Certificate[]::new);
-            if (found.length == 0) {
-                throw new TlsFileException(part, "file contains no certificate", null);
-            }
-            return found;
-        } catch (CertificateException e) {
-            throw new TlsFileException(part, "file is not a valid PEM certificate chain", e);
-        }
-    }
-
-    private static PrivateKey privateKey(Path file, PublicKey publicKey) throws TlsFileException {
-        String text = new String(bytes(Part.KEY, file), StandardCharsets.US_ASCII);
-        Matcher matcher = KEY.matcher(text);
-        if (!matcher.find()) {
-            Matcher other = OTHER_KEY.matcher(text);
-            throw new TlsFileException(
-                    Part.KEY,
-                    other.find()
-                            ? "unsupported key format " + other.group(1)
-                                    + "; convert it to PKCS#8 with 'openssl pkcs8 -topk8 -nocrypt'"
-                            : "file contains no PRIVATE KEY in PEM format",
-                    null);
-        }
-        PrivateKey key;
-        try {
-            byte[] encoded = Base64.getMimeDecoder().decode(matcher.group(1));
-            key = KeyFactory.getInstance(publicKey.getAlgorithm()).generatePrivate(new PKCS8EncodedKeySpec(encoded));
-        } catch (GeneralSecurityException | IllegalArgumentException e) {
-            throw new TlsFileException(
-                    Part.KEY, "certificate requires a valid " + publicKey.getAlgorithm() + " private key", e);
-        }
-        if (!isKeyPair(key, publicKey)) {
-            throw new TlsFileException(Part.KEY, "private key does not match the certificate", null);
-        }
-        return key;
-    }
-
-    private static boolean isKeyPair(PrivateKey key, PublicKey publicKey) {
-        try {
-            String algorithm = switch (publicKey.getAlgorithm()) {
-                case "RSA" -> "SHA256withRSA";
-                case "EC" -> "SHA256withECDSA";
-                default -> publicKey.getAlgorithm();
-            };
-            Signature signature = Signature.getInstance(algorithm);
-            signature.initSign(key);
-            byte[] signed = signature.sign();
-            signature.initVerify(publicKey);
-            return signature.verify(signed);
-        } catch (GeneralSecurityException e) {
-            return false;
-        }
-    }
-
-    private static byte[] bytes(Part part, Path file) throws TlsFileException {
-        try {
-            return Files.readAllBytes(file);
-        } catch (NoSuchFileException e) {
-            throw new TlsFileException(part, "no such file", e);
-        } catch (IOException e) {
-            throw new TlsFileException(part, "cannot read file: " + e, e);
-        }
     }
 }

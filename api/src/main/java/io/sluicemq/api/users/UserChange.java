@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record UserChange(
         @Nullable Optional<String> password, @Nullable Optional<AdminRole> role, @Nullable Boolean loopbackOnly,
-        Map<UserLimit, Long> limits) {
+        Map<UserLimit, Long> limits, @Nullable Boolean link) {
 
     public UserChange {
         limits = Map.copyOf(limits);
@@ -24,9 +24,19 @@ public record UserChange(
         this(password, role, loopbackOnly, Map.of());
     }
 
+    public UserChange(@Nullable Optional<String> password, @Nullable Optional<AdminRole> role,
+            @Nullable Boolean loopbackOnly, Map<UserLimit, Long> limits) {
+        this(password, role, loopbackOnly, limits, null);
+    }
+
+    /** Sets whether another broker may run links as this user. */
+    public UserChange withLink(@Nullable Boolean allowed) {
+        return new UserChange(password, role, loopbackOnly, limits, allowed);
+    }
+
     /** Omits the password. */
     @Override
     public String toString() {
-        return "UserChange[role=" + role + ", loopbackOnly=" + loopbackOnly + ", limits=" + limits + "]";
+        return "UserChange[role=" + role + ", loopbackOnly=" + loopbackOnly + ", limits=" + limits + ", link=" + link + "]";
     }
 }

@@ -9,7 +9,8 @@ import java.util.Optional;
  * @param role empty if the user has no admin access
  * @param changeable false for users defined in the configuration file
  * @param permissions by virtual host, with no access to unlisted ones; an empty Optional grants full access
+ * @param link whether another broker may run links as this user
  */
 public record UserView(
         String name, Optional<AdminRole> role, boolean loopbackOnly, boolean hasPassword, boolean changeable,
-        Optional<Map<String, PermissionPatterns>> permissions, UserLimits limits) {}
+        Optional<Map<String, PermissionPatterns>> permissions, UserLimits limits, boolean link) {}

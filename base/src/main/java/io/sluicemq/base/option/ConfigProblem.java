@@ -1,6 +1,7 @@
 package io.sluicemq.base.option;
 
 import java.util.List;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,10 +18,11 @@ public record ConfigProblem(
         @Nullable String suggestion, String message) {
 
     private static final int MAX_VALUE_LENGTH = 60;
+    private static final Pattern URL_CREDENTIALS = Pattern.compile("^(\\w+://)?.*@", Pattern.DOTALL);
 
     public static ConfigProblem invalidValue(ConfigLocation location, String key, Option<?> option, String value,
             String expected) {
-        String shown = option.isSecret() ? null : truncate(value);
+        String shown = option.isSecret() ? null : truncate(hideCredentials(value));
         String subject = shown == null ? key + " is not valid" : key + " is '" + shown + "'";
         return new ConfigProblem(location, key, shown, expected, null, subject + ": expected " + expected);
     }
@@ -43,6 +45,12 @@ public record ConfigProblem(
 
     public static ConfigProblem of(ConfigLocation location, String key, String message) {
         return new ConfigProblem(location, key, null, null, null, message);
+    }
+
+    /** Masks the user information and the query of anything that resembles a URL. */
+    private static String hideCredentials(String value) {
+        String masked = value.contains(":") ? URL_CREDENTIALS.matcher(value).replaceFirst("$1***@") : value;
+        return masked.contains("://") ? masked.replaceFirst("(?s)\\?.*", "?***") : masked;
     }
 
     private static String truncate(String text) {

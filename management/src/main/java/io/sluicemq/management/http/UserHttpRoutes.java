@@ -41,7 +41,8 @@ final class UserHttpRoutes {
                 HttpRoute.get("/api/users", AdminRole.ADMINISTRATOR, "All users", this::all),
                 HttpRoute.get(USER, AdminRole.ADMINISTRATOR, "A user", this::one),
                 HttpRoute.put(USER, AdminRole.ADMINISTRATOR, "Creates or updates a user",
-                        "`password`, `tags` (monitor, operator or administrator; empty for none), `loopback_only`",
+                        "`password`, `tags` (monitor, operator or administrator; empty for none), `loopback_only`,"
+                                + " `link`",
                         this::put),
                 HttpRoute.delete(USER, AdminRole.ADMINISTRATOR, "Removes a user", this::delete),
                 HttpRoute.get(USER + "/permissions", AdminRole.ADMINISTRATOR, "The permissions of a user",
@@ -94,6 +95,7 @@ final class UserHttpRoutes {
         ArrayNode tags = json.putArray("tags");
         user.role().ifPresent(role -> tags.add(CommonJsonFields.lowerCase(role)));
         return json.put("loopback_only", user.loopbackOnly())
+                .put("link", user.link())
                 .put("has_password", user.hasPassword())
                 .put("changeable", user.changeable());
     }
@@ -104,7 +106,8 @@ final class UserHttpRoutes {
         JsonNode loopback = call.json().path("loopback_only");
         UserChange change = new UserChange(
                 password == null ? null : Optional.of(password), role(call.json().path("tags")),
-                loopback.isMissingNode() ? null : (Boolean) call.flag("loopback_only", false));
+                loopback.isMissingNode() ? null : (Boolean) call.flag("loopback_only", false))
+                .withLink(call.json().has("link") ? (Boolean) call.flag("link", false) : null);
         return change(() -> users.put(call.path("name"), change, by(call)), exists ? 204 : 201);
     }
 

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * The path to a configuration entry, as written on the command line or in an environment variable name.
@@ -24,6 +25,7 @@ import java.util.function.Predicate;
  * listeners.amqp.port, listeners[a.b].port       a key in a named section
  * address-settings[orders.#].max-size-bytes      a key in a list element, selected by its identity
  * LIMITS__HEARTBEAT, LISTENERS__AMQP__PORT       variable form; an underscore stands for a hyphen
+ * BRIDGES__TO_B__PASSWORD                        variable form for a list element that already exists
  * </pre>
  */
 public final class ConfigKeyPath {
@@ -167,14 +169,19 @@ public final class ConfigKeyPath {
                     prefix = path;
                 }
                 case ConfigSectionMap named -> {
-                    String name = name(settings, named, steps.get(at++).word);
+                    String word = steps.get(at++).word;
+                    String name = spelling(settings.sections(named).keySet().stream(), word).orElse(word);
                     settings = named(settings, named, name, path, problems);
                     prefix = path + "." + name;
                 }
                 case ConfigSectionList list -> {
                     PathSegment which = steps.get(at++);
-                    settings = which.bracketed
-                            ? element(settings, list, which.word, path, problems)
+                    Optional<String> identity = which.bracketed
+                            ? Optional.of(which.word)
+                            : spelling(settings.list(list).stream().flatMap(item -> item.find(list.identity()).stream()),
+                                    which.word);
+                    settings = identity.isPresent()
+                            ? element(settings, list, identity.get(), path, problems)
                             : reject(path, list, problems);
                     prefix = path + "[" + which.word + "]";
                 }
@@ -198,12 +205,10 @@ public final class ConfigKeyPath {
     }
 
     /** Restores the configured spelling of a section name taken from a variable. */
-    private String name(ConfigValues settings, ConfigSectionMap named, String word) {
+    private Optional<String> spelling(Stream<String> names, String word) {
         Predicate<String> same =
                 name -> name.toLowerCase(Locale.ROOT).replace('_', '-').replace('.', '-').equals(word);
-        return variable
-                ? settings.sections(named).keySet().stream().filter(same).findFirst().orElse(word)
-                : word;
+        return variable ? names.filter(same).findFirst() : Optional.empty();
     }
 
     private ConfigValues named(

@@ -55,7 +55,7 @@ public record ServerConfig(
     /** The default user: loopback only, and present only while no other user is defined. */
     public static final UserConfig GUEST =
             new UserConfig("guest", "guest", null, true, Optional.of(AdminRole.ADMINISTRATOR), null,
-                    UserLimits.NONE);
+                    UserLimits.NONE, true);
 
     public ServerConfig {
         listeners = List.copyOf(listeners);
@@ -221,7 +221,8 @@ public record ServerConfig(
                         section.get(UserConfigKeys.USER_LOOPBACK_ONLY),
                         section.find(UserConfigKeys.USER_ROLE),
                         permissions(section, name.get(), virtualHosts, problems),
-                        PermissionsReader.limits(section)));
+                        PermissionsReader.limits(section),
+                        section.get(UserConfigKeys.USER_LINK)));
             }
         }
         return users;

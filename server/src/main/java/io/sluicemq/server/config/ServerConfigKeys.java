@@ -70,12 +70,15 @@ public final class ServerConfigKeys {
             Amqp10ConfigKeys.AMQP10,
             AddressConfigKeys.ADDRESS_SETTINGS,
             AddressConfigKeys.TOPICS,
-            VhostConfigKeys.VIRTUAL_HOST_LIMITS);
+            VhostConfigKeys.VIRTUAL_HOST_LIMITS,
+            LinkConfigKeys.BRIDGES,
+            LinkConfigKeys.FEDERATIONS);
 
     /** The entries that a reload applies; all others require a restart. */
     public static final List<ConfigEntry> RELOADABLE =
             List.of(AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS,
-                    VhostConfigKeys.VIRTUAL_HOST_LIMITS, UserConfigKeys.USERS, UserConfigKeys.USERS_FILE);
+                    VhostConfigKeys.VIRTUAL_HOST_LIMITS, UserConfigKeys.USERS, UserConfigKeys.USERS_FILE,
+                    LinkConfigKeys.BRIDGES, LinkConfigKeys.FEDERATIONS);
 
     private ServerConfigKeys() {}
 }

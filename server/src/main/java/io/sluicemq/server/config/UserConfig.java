@@ -19,11 +19,11 @@ import java.util.Set;
  */
 public record UserConfig(
         String name, String password, Set<String> virtualHosts, boolean loopbackOnly, Optional<AdminRole> role,
-        Map<String, PermissionGrant> permissions, UserLimits limits) {
+        Map<String, PermissionGrant> permissions, UserLimits limits, boolean link) {
 
     /** Creates a user with all permissions. */
     public UserConfig(String name, String password, Set<String> virtualHosts, boolean loopbackOnly) {
-        this(name, password, virtualHosts, loopbackOnly, Optional.empty(), null, UserLimits.NONE);
+        this(name, password, virtualHosts, loopbackOnly, Optional.empty(), null, UserLimits.NONE, false);
     }
 
     public UserAccess access() {
@@ -39,13 +39,13 @@ public record UserConfig(
 
     /** Hashes the password, which takes a few milliseconds. */
     public User toUser() {
-        return new User(name, password, role, loopbackOnly, access()).withLimits(limits);
+        return new User(name, password, role, loopbackOnly, access().withLink(link).withMonitor(role.isPresent())).withLimits(limits);
     }
 
     /** Omits the password. */
     @Override
     public String toString() {
         return "UserConfig[name=" + name + ", virtualHosts=" + virtualHosts + ", loopbackOnly=" + loopbackOnly
-                + ", role=" + role + ", permissions=" + permissions + ", limits=" + limits + "]";
+                + ", role=" + role + ", permissions=" + permissions + ", limits=" + limits + ", link=" + link + "]";
     }
 }

@@ -23,18 +23,18 @@ import java.util.TreeMap;
  */
 public record StoredUser(
         String name, HashedPassword password, Optional<AdminRole> role, boolean loopbackOnly,
-        Map<String, PermissionGrant> permissions, UserLimits limits) {
+        Map<String, PermissionGrant> permissions, UserLimits limits, boolean link) {
 
     public StoredUser {
         permissions = Map.copyOf(permissions);
     }
 
     StoredUser withPassword(HashedPassword other) {
-        return new StoredUser(name, other, role, loopbackOnly, permissions, limits);
+        return new StoredUser(name, other, role, loopbackOnly, permissions, limits, link);
     }
 
     StoredUser withLimits(UserLimits others) {
-        return new StoredUser(name, password, role, loopbackOnly, permissions, others);
+        return new StoredUser(name, password, role, loopbackOnly, permissions, others, link);
     }
 
     /** @param grant null revokes access to the virtual host */
@@ -45,17 +45,17 @@ public record StoredUser(
         } else {
             all.put(virtualHost, grant);
         }
-        return new StoredUser(name, password, role, loopbackOnly, all, limits);
+        return new StoredUser(name, password, role, loopbackOnly, all, limits, link);
     }
 
     User toUser() {
-        return User.stored(name, password, role, loopbackOnly, new UserAccess(Map.copyOf(permissions), null))
+        return User.stored(name, password, role, loopbackOnly, new UserAccess(Map.copyOf(permissions), null, link, role.isPresent()))
                 .withLimits(limits);
     }
 
     UserView toView() {
         return new UserView(
-                name, role, loopbackOnly, password != null, true, Optional.of(patterns(permissions)), limits);
+                name, role, loopbackOnly, password != null, true, Optional.of(patterns(permissions)), limits, link);
     }
 
     static Map<String, PermissionPatterns> patterns(Map<String, PermissionGrant> grants) {

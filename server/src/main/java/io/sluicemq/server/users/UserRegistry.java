@@ -194,6 +194,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     private static String describe(StoredUser user) {
         StringBuilder text = new StringBuilder(", role ").append(roleName(user.role()))
                 .append(user.loopbackOnly() ? ", from loopback only" : "")
+                .append(user.link() ? ", may run links" : "")
                 .append(user.password() == null ? ", without a password" : "");
         user.limits().limits()
                 .forEach((limit, max) -> text.append(", ").append(limit.key()).append(' ').append(max));
@@ -231,7 +232,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         } else {
             permissions = Optional.empty();
         }
-        return new UserView(user.name(), user.role(), user.loopbackOnly(), true, false, permissions, user.limits());
+        return new UserView(user.name(), user.role(), user.loopbackOnly(), true, false, permissions, user.limits(), user.link());
     }
 
     @Override
@@ -261,7 +262,8 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
                 change.role() == null ? user.role() : change.role(),
                 change.loopbackOnly() == null ? user.loopbackOnly() : change.loopbackOnly(),
                 user.permissions(),
-                user.limits().with(change.limits()));
+                user.limits().with(change.limits()),
+                change.link() == null ? user.link() : change.link());
     }
 
     static StoredUser newUser(String name) {
@@ -271,7 +273,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
             throw new UserChangeException(UserChangeException.Reason.INVALID,
                     "invalid user name '" + name + "': expected " + e.expected(), e);
         }
-        return new StoredUser(name, null, Optional.empty(), false, Map.of(), UserLimits.NONE);
+        return new StoredUser(name, null, Optional.empty(), false, Map.of(), UserLimits.NONE, false);
     }
 
     private static HashedPassword stored(String password) {

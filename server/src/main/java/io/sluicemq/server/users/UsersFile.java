@@ -117,7 +117,8 @@ public final class UsersFile {
                     section.find(UserConfigKeys.USER_ROLE),
                     section.get(UserConfigKeys.USER_LOOPBACK_ONLY),
                     PermissionsReader.read(section),
-                    PermissionsReader.limits(section))));
+                    PermissionsReader.limits(section),
+                    section.get(UserConfigKeys.USER_LINK))));
         }
         byte[] secret = secret(settings, problems);
         if (!problems.isEmpty()) {
@@ -236,6 +237,9 @@ public final class UsersFile {
         user.role().ifPresent(role -> entries.add(entry(UserConfigKeys.USER_ROLE, plain(role.label()))));
         if (user.loopbackOnly()) {
             entries.add(entry(UserConfigKeys.USER_LOOPBACK_ONLY, plain("true")));
+        }
+        if (user.link()) {
+            entries.add(entry(UserConfigKeys.USER_LINK, plain("true")));
         }
         if (user.password() != null) {
             entries.add(entry(UserConfigKeys.STORED_SHA_256, quoted(user.password().sha256())));

@@ -187,6 +187,7 @@ public final class UsersFileEditor {
                 + user.role().map(AdminRole::label).orElse("no role")
                 + (user.password() == null ? ", no password" : "")
                 + (user.loopbackOnly() ? ", from loopback only" : "")
+                + (user.link() ? ", may run links" : "")
                 + user.limits().limits().entrySet().stream()
                         .map(limit -> ", " + limit.getKey().key() + " "
                                 + UserConfigKeys.USER_LIMITS.get(limit.getKey()).type().format(limit.getValue()))

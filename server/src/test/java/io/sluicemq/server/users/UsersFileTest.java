@@ -48,7 +48,7 @@ class UsersFileTest {
                 "/", PermissionGrant.of(List.of("#"), List.of("orders.#", "regex:^a\\\\b\"$"), List.of()),
                 "b c", PermissionGrant.of(List.of(), List.of(), List.of("x"))),
                 new UserLimits(Map.of(
-                        UserLimit.CONNECTIONS, 7L, UserLimit.MESSAGE_BYTES, 65_536L, UserLimit.QUEUES, 0L)));
+                        UserLimit.CONNECTIONS, 7L, UserLimit.MESSAGE_BYTES, 65_536L, UserLimit.QUEUES, 0L)), false);
     }
 
     @Test
@@ -56,7 +56,7 @@ class UsersFileTest {
         UsersFileContents written = file.change(users -> users
                 .with(user("ann"))
                 .with(user("\"quo\\ted\": é\u200b#"))
-                .with(new StoredUser("certified", null, Optional.empty(), false, Map.of(), UserLimits.NONE)));
+                .with(new StoredUser("certified", null, Optional.empty(), false, Map.of(), UserLimits.NONE, true)));
         assertThat(file.read()).isEqualTo(written);
         assertThat(file.read().users()).hasSize(3).contains(user("ann"));
     }

@@ -1,0 +1,103 @@
+package io.sluicemq.transport;
+
+import io.sluicemq.transport.TlsFileException.Part;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyFactory;
+import java.security.PrivateKey;
+import java.security.PublicKey;
+import java.security.Signature;
+import java.security.cert.CertificateException;
+import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
+import java.security.spec.PKCS8EncodedKeySpec;
+import java.util.Base64;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Reads certificates and private keys in PEM format (RFC 7468). */
+public final class PemFiles {
+
+    private static final Pattern KEY =
+            Pattern.compile("-----BEGIN PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END PRIVATE KEY-----");
+
+    private static final Pattern OTHER_KEY = Pattern.compile("-----BEGIN ([A-Z0-9 ]+ PRIVATE KEY)-----");
+
+    private PemFiles() {}
+
+    /** Reads at least one certificate. */
+    public static X509Certificate[] certificates(Part part, Path file) throws TlsFileException {
+        byte[] bytes = bytes(part, file);
+        try {
+            X509Certificate[] found = CertificateFactory.getInstance("X.509")
+                    .generateCertificates(new ByteArrayInputStream(bytes))
+                    .toArray(X509Certificate[]::new);
+            if (found.length == 0) {
+                throw new TlsFileException(part, "file contains no certificate", null);
+            }
+            return found;
+        } catch (CertificateException e) {
+            throw new TlsFileException(part, "file is not a valid PEM certificate chain", e);
+        }
+    }
+
+    /** Reads an unencrypted PKCS#8 key and checks that it belongs to {@code publicKey}. */
+    public static PrivateKey privateKey(Path file, PublicKey publicKey) throws TlsFileException {
+        String text = new String(bytes(Part.KEY, file), StandardCharsets.US_ASCII);
+        Matcher matcher = KEY.matcher(text);
+        if (!matcher.find()) {
+            Matcher other = OTHER_KEY.matcher(text);
+            throw new TlsFileException(
+                    Part.KEY,
+                    other.find()
+                            ? "unsupported key format " + other.group(1)
+                                    + "; convert it to PKCS#8 with 'openssl pkcs8 -topk8 -nocrypt'"
+                            : "file contains no PRIVATE KEY in PEM format",
+                    null);
+        }
+        PrivateKey key;
+        try {
+            byte[] encoded = Base64.getMimeDecoder().decode(matcher.group(1));
+            key = KeyFactory.getInstance(publicKey.getAlgorithm()).generatePrivate(new PKCS8EncodedKeySpec(encoded));
+        } catch (GeneralSecurityException | IllegalArgumentException e) {
+            throw new TlsFileException(
+                    Part.KEY, "certificate requires a valid " + publicKey.getAlgorithm() + " private key", e);
+        }
+        if (!isKeyPair(key, publicKey)) {
+            throw new TlsFileException(Part.KEY, "private key does not match the certificate", null);
+        }
+        return key;
+    }
+
+    private static boolean isKeyPair(PrivateKey key, PublicKey publicKey) {
+        try {
+            String algorithm = switch (publicKey.getAlgorithm()) {
+                case "RSA" -> "SHA256withRSA";
+                case "EC" -> "SHA256withECDSA";
+                default -> publicKey.getAlgorithm();
+            };
+            Signature signature = Signature.getInstance(algorithm);
+            signature.initSign(key);
+            byte[] signed = signature.sign();
+            signature.initVerify(publicKey);
+            return signature.verify(signed);
+        } catch (GeneralSecurityException e) {
+            return false;
+        }
+    }
+
+    private static byte[] bytes(Part part, Path file) throws TlsFileException {
+        try {
+            return Files.readAllBytes(file);
+        } catch (NoSuchFileException e) {
+            throw new TlsFileException(part, "no such file", e);
+        } catch (IOException e) {
+            throw new TlsFileException(part, "cannot read file: " + e, e);
+        }
+    }
+}

@@ -1,0 +1,165 @@
+package io.sluicemq.transport;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.ProtocolEngine;
+import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.testkit.TestCertificates;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.UnknownHostException;
+import java.nio.file.Path;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import javax.net.ssl.SSLServerSocket;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class TcpConnectorIT {
+
+    private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
+    private static final Duration LONG = Duration.ofMinutes(1);
+    private static TestCertificates certificates;
+
+    private final TaskFailureHandler failures = new TaskFailureHandler();
+    private final NettyLoopGroup loops = new NettyLoopGroup(1, SocketIoBackend.preferred(), failures, Duration.ZERO);
+    private final TcpConnector connector = new TcpConnector(loops, LONG, host -> new InetAddress[] {LOOPBACK});
+
+    @BeforeAll
+    static void createCertificates(@TempDir Path directory) {
+        certificates = TestCertificates.in(directory);
+    }
+
+    @AfterEach
+    void stop() {
+        loops.close();
+        assertThat(failures.count()).isZero();
+    }
+
+    @Test
+    void shouldTryEveryAddressOfTheHost() throws Exception {
+        TcpConnector two = new TcpConnector(loops, LONG, host -> new InetAddress[] {InetAddress.ofLiteral("::1"), LOOPBACK});
+        try (ServerSocket server = echo(new ServerSocket(0, 1, LOOPBACK))) {
+            assertThat(connect(two, "amqp://b", server, LinkTlsConfig.DEFAULT)).isEqualTo("echo 7");
+        }
+    }
+
+    @Test
+    void shouldReportARefusedConnectionAndAnUnknownHost() throws Exception {
+        ServerSocket closed = new ServerSocket(0, 1, LOOPBACK);
+        closed.close();
+        TcpConnector unknown = new TcpConnector(loops, LONG, host -> {
+            throw new UnknownHostException(host);
+        });
+
+        assertThat(connect(connector, "amqp://b", closed, LinkTlsConfig.DEFAULT)).isEqualTo("connection refused");
+        assertThat(connect(unknown, "amqp://b", closed, LinkTlsConfig.DEFAULT)).isEqualTo("unknown host");
+    }
+
+    @Test
+    void shouldTimeOutWhileTheResolverOrThePeerIsSilent() throws Exception {
+        Duration brief = Duration.ofMillis(200);
+        CompletableFuture<InetAddress[]> lookup = new CompletableFuture<>();
+        TcpConnector slow = new TcpConnector(loops, brief, host -> lookup.join());
+        try (ServerSocket silent = new ServerSocket(0, 1, LOOPBACK)) {
+            assertThat(connect(slow, "amqps://b", silent, tls(false))).isEqualTo("timeout resolving the host name");
+            lookup.complete(new InetAddress[] {LOOPBACK});
+            assertThat(connect(slow, "amqps://b", silent, tls(false))).startsWith("timeout");
+        }
+    }
+
+    @Test
+    void shouldPresentTheClientCertificate() throws Exception {
+        assertThat(connectTls("localhost", tls(true))).isEqualTo("echo 7");
+        assertThat(connectTls("localhost", tls(false))).startsWith("closed: ").doesNotContain("null");
+    }
+
+    @Test
+    void shouldVerifyTheIssuerAndTheHostName() throws Exception {
+        assertThat(connectTls("localhost", LinkTlsConfig.DEFAULT)).contains("not issued by a trusted CA");
+        assertThat(connectTls("other.example", tls(true))).contains("certificate is not valid", "other.example");
+    }
+
+    private static LinkTlsConfig tls(boolean withCertificate) throws TlsFileException {
+        List<X509Certificate> chain =
+                List.of(PemFiles.certificates(TlsFileException.Part.CERTIFICATE, certificates.certificate("server")));
+        return new LinkTlsConfig(
+                List.of(chain.getLast()),
+                withCertificate ? chain : List.of(),
+                withCertificate ? PemFiles.privateKey(certificates.key("server"), chain.getFirst().getPublicKey()) : null,
+                List.of("TLSv1.3"));
+    }
+
+    private String connectTls(String host, LinkTlsConfig tls) throws Exception {
+        try (SSLServerSocket server = (SSLServerSocket)
+                certificates.client("server").getServerSocketFactory().createServerSocket(0, 1, LOOPBACK)) {
+            server.setNeedClientAuth(true);
+            return connect(connector, "amqps://" + host, echo(server), tls);
+        }
+    }
+
+    /** Echoes one byte. Failures show on the client's side. */
+    private static ServerSocket echo(ServerSocket server) {
+        Thread.startVirtualThread(new FutureTask<>(() -> {
+            try (Socket socket = server.accept()) {
+                socket.getOutputStream().write(socket.getInputStream().read());
+                return socket.getInputStream().read();
+            }
+        }));
+        return server;
+    }
+
+    private String connect(TcpConnector with, String host, ServerSocket server, LinkTlsConfig tls) throws Exception {
+        LinkUrl url = LinkUrl.parse(host + ":" + server.getLocalPort()).orElseThrow();
+        EchoClient client = new EchoClient();
+        loops.get(0).execute(() -> with.connect(url, tls, loops.get(0), client));
+        return client.result.get();
+    }
+
+    private static final class EchoClient implements OutboundConnector.ConnectHandler, ProtocolEngine {
+        private final CompletableFuture<String> result = new CompletableFuture<>();
+        private TransportConnection transport;
+
+        @Override
+        public ProtocolEngine onConnected(TransportConnection connected) {
+            transport = connected;
+            transport.out().writeByte(7);
+            return this;
+        }
+
+        @Override
+        public void onConnectFailed(String reason) {
+            result.complete(reason);
+        }
+
+        @Override
+        public void input(ByteBuf in) {
+            result.complete("echo " + in.readByte());
+        }
+
+        @Override
+        public void closed() {
+            result.complete("closed: " + transport.failure());
+        }
+
+        @Override
+        public void writabilityChanged() {}
+
+        @Override
+        public void flushed() {}
+
+        @Override
+        public void shutdown(String reason) {}
+    }
+}
