@@ -63,4 +63,12 @@ public interface BrokerSession extends TopologyOperations, ProducerOperations, C
         /** Applies all work. If any queue rejects its messages, nothing is applied and the callback fails. */
         void commit(Callback<@Nullable Void> callback);
     }
+
+    /**
+     * Accounts for an array that the protocol references until the client has read it. An array counts once, however
+     * many connections hold it. The hold may outlive the session. See {@link SessionListener#onOutputStalled}.
+     */
+    default OutputHold holdOutput(byte[] content) {
+        return OutputHold.NONE;
+    }
 }

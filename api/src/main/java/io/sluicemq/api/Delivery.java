@@ -1,5 +1,7 @@
 package io.sluicemq.api;
 
+import io.sluicemq.base.Loop;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** A dispatched message, owned by the client's event loop from {@link ConsumerTarget#deliver} until it is settled. */
@@ -46,11 +48,13 @@ public interface Delivery {
     default void releaseMessage() {}
 
     /**
-     * Undoes {@link #releaseMessage} in order to send the message again. Returns false if the message was paged out;
-     * the caller must then requeue it instead.
+     * Obtains the message after {@link #releaseMessage}, in order to send it again. The delivery stays unsettled.
+     *
+     * @param callback runs on {@code caller}: at once, or after a journal read if the message was paged out. It
+     *     receives null if the queue was deleted or the read failed.
      */
-    default boolean reacquireMessage() {
-        return true;
+    default void reloadMessage(Loop caller, Consumer<@Nullable Message> callback) {
+        callback.accept(message());
     }
 
     /** Returns the name of the source queue; empty if there is none. */

@@ -139,6 +139,10 @@ public enum LogEvent {
             "If the loss is not intended, raise the queue's limit."),
     CONSUMER_CANCELLED(4004, Level.INFO,
             "A slow AMQP 0-9-1 consumer was cancelled. Its channel stays open.", "See the preceding `SMQ4001`."),
+    OUTPUT_STALLED(4005, Level.WARN,
+            "A connection was closed because it did not read its large deliveries while other clients"
+                    + " waited for their memory.",
+            "Lower the consumer's prefetch, or raise `limits.message-memory`."),
     MESSAGE_UNDELIVERABLE(4101, Level.WARN,
             "A message was dead-lettered or dropped because its properties exceed the consumer's frame size.",
             "Raise the client's `frame_max`."),

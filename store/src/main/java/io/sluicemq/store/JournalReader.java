@@ -4,6 +4,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -161,7 +162,6 @@ final class JournalReader implements JournalWorkerScheduler.Step {
         if (position >= journal.written()) {
             throw new IOException("no complete record at journal position " + position);
         }
-        ByteBuffer in = window;
         int offset = load(segment, position, JournalRecordFormat.HEADER_BYTES);
         int length = JournalRecordFormat.length(window, offset);
         if (length < JournalRecordFormat.HEADER_BYTES || length > segment.end - position) {
@@ -170,20 +170,28 @@ final class JournalReader implements JournalWorkerScheduler.Step {
         if (request.bytes() > 0 && request.bytes() + (long) length > options.readBatchBytes()) {
             return false;
         }
-        if (length > window.capacity()) {
-            in = ByteBuffer.allocateDirect(length).order(ByteOrder.LITTLE_ENDIAN);
+        if (length <= window.capacity()) {
+            verifyAndDeliver(segment, window, load(segment, position, length), length, position, request);
+            return true;
+        }
+        // Unlike a direct buffer, an arena is freed without a garbage collection.
+        try (Arena arena = Arena.ofConfined()) {
+            ByteBuffer in = arena.allocate(length, Long.BYTES).asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
             if (file(segment).read(in, position - segment.start) < length) {
                 throw corrupt(segment, position);
             }
-            offset = 0;
-        } else {
-            offset = load(segment, position, length);
+            verifyAndDeliver(segment, in, 0, length, position, request);
         }
+        return true;
+    }
+
+    private void verifyAndDeliver(
+            JournalSegment segment, ByteBuffer in, int offset, int length, long position, JournalReadRequest request)
+            throws IOException {
         if (!JournalRecordFormat.isValid(in, offset, length, position, journal.journalId(), crc)) {
             throw corrupt(segment, position);
         }
         deliver(in, offset, length, position, request);
-        return true;
     }
 
     private static void deliver(ByteBuffer in, int offset, int length, long position, JournalReadRequest request)
@@ -236,14 +244,17 @@ final class JournalReader implements JournalWorkerScheduler.Step {
             if (length < JournalRecordFormat.HEADER_BYTES || length > buffer.capacity - offset) {
                 return false;
             }
-            ByteBuffer copy = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
-            copy.put(0, buffer.memory, offset, length);
-            VarHandle.acquireFence();
-            if (buffer.reused || !JournalRecordFormat.isValid(copy, 0, length, position, journal.journalId(), crc)) {
-                return false;
+            try (Arena arena = Arena.ofConfined()) {
+                ByteBuffer copy = arena.allocate(length, Long.BYTES).asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
+                copy.put(0, buffer.memory, offset, length);
+                VarHandle.acquireFence();
+                if (buffer.reused
+                        || !JournalRecordFormat.isValid(copy, 0, length, position, journal.journalId(), crc)) {
+                    return false;
+                }
+                deliver(copy, 0, length, position, request);
+                return true;
             }
-            deliver(copy, 0, length, position, request);
-            return true;
         }
         return false;
     }

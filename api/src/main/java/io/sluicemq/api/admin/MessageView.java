@@ -8,7 +8,7 @@ import java.util.List;
  * A message as shown by the admin API.
  *
  * @param format the name of the format in which it was published
- * @param message the decoded message; its body is {@link #body}, or a typed value if the sender sent one
+ * @param message the decoded message; its body is {@link #body}, or a typed value if it is one and is not truncated
  * @param body the body, possibly truncated
  * @param bodyBytes the full body length
  * @param remaining the number of ready messages behind it when it was fetched

@@ -140,6 +140,10 @@ public final class EngineAdmin implements BrokerAdmin {
         named.put("pagedOutBytes", counters.pagedOutBytes);
         named.put("readBack", counters.pagedIn);
         named.put("readBackBytes", counters.pagedInBytes);
+        named.put("unsentBytes", counters.unsentBytes);
+        named.put("waitingReads", counters.waitingReads);
+        named.put("stalledConnectionsClosed", counters.stalledConnectionsClosed);
+        named.put("unackedLimitsReached", counters.unackedLimitsReached);
         return named;
     }
 

@@ -69,8 +69,8 @@ final class GetOperation {
             release();
             throw e;
         }
+        bytes += views.getLast().body().length + delivery.message().headerBytes();
         delivery.releaseMessage();
-        bytes += views.getLast().body().length;
         if (taken.size() < max && bytes < MessageViewMapper.MAX_BYTES) {
             action.loop().execute(() -> action.guarded(this::resume)); // yield to other work
         } else {

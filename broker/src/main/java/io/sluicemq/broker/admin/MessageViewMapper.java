@@ -25,10 +25,15 @@ final class MessageViewMapper {
             from = data.from();
             length = data.length();
         }
+        byte[] shown = Arrays.copyOfRange(bytes, from, from + Math.min(length, maxBodyBytes));
+        if (shown.length < length) {
+            // Otherwise the views of one response would keep every complete body in memory.
+            portable = new PortableMessage(portable.priority(), portable.properties(), portable.annotations(),
+                    portable.headers(), portable.deaths(), new PortableMessage.Body.Data(shown));
+        }
         return new MessageView(
                 message.format().name(), message.exchange(), message.routingKey(), delivery.redelivered(),
-                delivery.deliveryCount(), message.durable(), portable,
-                Arrays.copyOfRange(bytes, from, from + Math.min(length, maxBodyBytes)), length, delivery.remaining(),
+                delivery.deliveryCount(), message.durable(), portable, shown, length, delivery.remaining(),
                 message.publishedMillis(), message.deaths());
     }
 }

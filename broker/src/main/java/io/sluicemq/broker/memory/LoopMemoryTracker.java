@@ -5,6 +5,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import java.util.Collection;
 
 /** Accounts for one loop's message memory and reports it to the {@link MemoryBudget}. Owned by that loop. */
@@ -24,6 +25,7 @@ public final class LoopMemoryTracker {
     private final MemoryHolderTracker holders;
     private final PageOutScheduler pageOuts;
     private final JournalReadLimiter reads = new JournalReadLimiter(this);
+    private final UnackedAllowance.Pool unackedPool;
     private boolean tight;
     private boolean low;
     private long unreportedBytes;
@@ -38,11 +40,16 @@ public final class LoopMemoryTracker {
         this.counters = counters;
         this.alarms = alarms;
         this.holders = new MemoryHolderTracker(budget, loop, queues);
+        this.unackedPool = budget.unackedEntries().addLoop(loop, counters);
         this.pageOuts = new PageOutScheduler(loop);
     }
 
     public MemoryBudget budget() {
         return budget;
+    }
+
+    public UnackedAllowance.Pool unackedPool() {
+        return unackedPool;
     }
 
     public JournalReadLimiter reads() {

@@ -1,8 +1,8 @@
 package io.sluicemq.broker.memory;
 
 import io.sluicemq.api.ProducerOperations.Reservation;
-import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.api.admin.ResourceHolderView;
+import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -51,6 +51,8 @@ public final class MemoryBudget {
     private final Loop home;
     private final List<LoopMemoryTracker> loops = new ArrayList<>();
     private final ArrayDeque<MemoryReservation> waiting = new ArrayDeque<>();
+    private final UnackedEntryBudget unackedEntries;
+    private UnsentMessageBudget unsent;
     private long reservedBytes;
     private long usedBytes;
     private long largeBytes;
@@ -74,13 +76,33 @@ public final class MemoryBudget {
         this.budgetBytes = budgetBytes;
         this.resumeBytes = budgetBytes - budgetBytes / 10;
         this.home = home;
+        this.unackedEntries = new UnackedEntryBudget(budgetBytes);
     }
 
     /** Registers a loop and a live view of its queues. Call before the broker starts. */
     public LoopMemoryTracker addLoop(Loop loop, Collection<Queue> queues, LoopCounters counters,
             ResourceAlarmMonitor alarms) {
         loops.add(new LoopMemoryTracker(this, loop, queues, counters, alarms));
+        if (loop == home) {
+            unsent = new UnsentMessageBudget(loops.getLast(), counters);
+        }
         return loops.getLast();
+    }
+
+    public UnsentMessageBudget unsent() {
+        return unsent;
+    }
+
+    UnackedEntryBudget unackedEntries() {
+        return unackedEntries;
+    }
+
+    boolean isExceededByLargeMessages() {
+        return low && largeBytes > budgetBytes / 2;
+    }
+
+    boolean delaysPublishers() {
+        return blocking || low && !waiting.isEmpty();
     }
 
     long bytesPerLoop() {
@@ -114,6 +136,9 @@ public final class MemoryBudget {
         long countedBytes = usedBytes - Math.min(largeBytes, budgetBytes / 2);
         blocking = countedBytes > (wasBlocking ? resumeBytes : budgetBytes);
         exhausted = countedBytes - budgetBytes / 4 > (wasExhausted ? resumeBytes : budgetBytes);
+        if (wasLow || low) {
+            unsent.startReads();
+        }
         if (low == wasLow && blocking == wasBlocking && exhausted == wasExhausted) {
             return;
         }
@@ -200,6 +225,7 @@ public final class MemoryBudget {
         here.send(home, () -> {
             waiting.add(reservation);
             grantNext();
+            unsent.startReads();
         });
         return reservation;
     }

@@ -23,6 +23,10 @@ public final class LoopCounters {
     public long droppedByRing;
     public long pagedOut;
     public long pagedOutBytes;
+    public long unsentBytes;
+    public long waitingReads;
+    public long stalledConnectionsClosed;
+    public long unackedLimitsReached;
     public long pagedIn;
     public long pagedInBytes;
     public long droppedByLimit;
@@ -64,6 +68,10 @@ public final class LoopCounters {
         droppedByRing += other.droppedByRing;
         pagedOut += other.pagedOut;
         pagedOutBytes += other.pagedOutBytes;
+        unsentBytes += other.unsentBytes;
+        waitingReads += other.waitingReads;
+        stalledConnectionsClosed += other.stalledConnectionsClosed;
+        unackedLimitsReached += other.unackedLimitsReached;
         pagedIn += other.pagedIn;
         pagedInBytes += other.pagedInBytes;
         droppedByLimit += other.droppedByLimit;

@@ -49,6 +49,7 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.PageOutBudget;
 import io.sluicemq.broker.queue.paging.PagedEntryMapper;
 import io.sluicemq.broker.queue.paging.QueuePager;
+import io.sluicemq.broker.queue.paging.UnackedMessageReader;
 import io.sluicemq.broker.queue.pending.DequeueHandler;
 import io.sluicemq.broker.queue.pending.PendingMessages;
 import io.sluicemq.broker.queue.pending.ProducerThrottle;
@@ -59,6 +60,7 @@ import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionKind;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
@@ -247,7 +249,7 @@ public final class Queue implements QueueContext {
     public void enablePaging(long queueId) {
         id = queueId;
         pager = new QueuePager(
-                this, ready, unacked, consumers, mapper, dequeue, journaled, dispatcher::hasDemand,
+                this, ready, unacked, consumers, mapper, dequeue, journaled, dispatcher::hasPendingGets,
                 this::onReadCompleted);
         expiry.enablePaging(pager);
         acks.enablePaging(pager);
@@ -484,6 +486,11 @@ public final class Queue implements QueueContext {
         trimUnacked();
     }
 
+    @Override
+    public void readUnacked(QueueEntry entry, Loop caller, Consumer<Message> callback) {
+        new UnackedMessageReader(this, entry, caller, callback).start();
+    }
+
     public void onMemoryRecovered() {
         loop.assertCurrent();
         if (!removed) {
@@ -580,7 +587,7 @@ public final class Queue implements QueueContext {
             throttle.release();
         }
         if (delete || !consumers.hasNonBrowsing() && !consumer.browses() && options.autoDelete() && hadConsumers) {
-            remove();
+            removeNow();
             return;
         }
         markUsed();
@@ -595,12 +602,10 @@ public final class Queue implements QueueContext {
     }
 
     private void end(QueueConsumer consumer) {
-        if (consumer.isPresettled()) {
-            effects.updateInFlight(consumer.unwrittenBytes(), 0);
-        }
         consumer.end();
         undeliverable.onConsumerEnded(consumer, ready);
         groups.onConsumerEnded(consumer);
+        dispatcher.onConsumerEnded(consumer);
         trimUnacked();
         consumer.returnUnusedCredit(loop);
     }
@@ -683,6 +688,11 @@ public final class Queue implements QueueContext {
                 rates.sample(loop.nanoTime()));
     }
 
+    /** See {@link Dispatcher#unackedAtLimit}. */
+    public int unackedAtLimit(Object client) {
+        return dispatcher.unackedAtLimit(client);
+    }
+
     /** Delivers one message to a one-off consumer or runs {@code ifEmpty}; asynchronously after a page-in. */
     public void get(QueueConsumer receiver, Runnable ifEmpty) {
         loop.assertCurrent();
@@ -736,12 +746,28 @@ public final class Queue implements QueueContext {
         if (ifEmpty && ready.size() + scheduled.size() > 0) {
             return new BrokerError.NotEmpty(name, virtualHost);
         }
-        remove();
+        removeNow();
         return null;
+    }
+
+    /**
+     * Runs an action that may delete the queue after its pending dead letters are in the journal. Otherwise a crash
+     * after the deletion would lose them.
+     */
+    public void afterDeadLetters(Runnable action) {
+        if (durable && !removed) {
+            dequeue.deadLetterBacklog().flush(action);
+        } else {
+            action.run();
+        }
     }
 
     @Override
     public void remove() {
+        afterDeadLetters(this::removeNow);
+    }
+
+    private void removeNow() {
         loop.assertCurrent();
         if (removed) {
             return;

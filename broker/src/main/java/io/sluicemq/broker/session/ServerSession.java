@@ -12,6 +12,7 @@ import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.OutputHold;
 import io.sluicemq.api.Producer;
 import io.sluicemq.api.ProducerCredits;
 import io.sluicemq.api.SessionListener;
@@ -30,6 +31,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.memory.MemoryBudget;
+import io.sluicemq.broker.memory.UnsentMessageBudget;
 import io.sluicemq.broker.metrics.ProtocolCounters;
 import io.sluicemq.broker.metrics.SlowConsumerReporter;
 import io.sluicemq.broker.queue.Queue;
@@ -52,7 +54,7 @@ import java.util.Set;
 @LoopOwned
 public final class ServerSession
         implements BrokerSession, QueueOwner, CreditReservation.Owner, LocalTransaction.Owner,
-        SlowConsumerReporter.DescribedSession {
+        SlowConsumerReporter.DescribedSession, UnsentMessageBudget.Receiver {
 
     /** Marks the listener of an admin session. */
     public interface AdminListener extends SessionListener {}
@@ -76,6 +78,7 @@ public final class ServerSession
     /** Admin sessions perform a single action and do not count as connections. */
     private final boolean admin;
     private final Authorizer authorizer;
+    private final OutputStallDetector stallDetector;
     private boolean usesNoLocal;
     private final SessionAlarmState alarm;
     private boolean closed;
@@ -97,6 +100,7 @@ public final class ServerSession
                 spec.name(), false);
         this.publisher = new PublishHandler(context, admission);
         this.alarm = new SessionAlarmState(context, spec.listener(), admin);
+        this.stallDetector = new OutputStallDetector(this, spec.listener());
         this.authorizer = new Authorizer(spec.user(), host, context.metrics, this);
     }
 
@@ -402,7 +406,7 @@ public final class ServerSession
         QueueProxy proxy = accessibleQueue(name, callback);
         if (proxy != null) {
             CrossLoopCallback<Long> response = crossLoop(callback);
-            proxy.run(context.loop, () -> {
+            proxy.run(context.loop, () -> proxy.queue().afterDeadLetters(() -> {
                 Queue queue = proxy.queue();
                 long messages = queue.ready();
                 BrokerError error = queue.removeIf(ifUnused, ifEmpty);
@@ -412,7 +416,7 @@ public final class ServerSession
                     proxy.whenDurable(CompletionParticipant.Command.DELETE,
                             () -> host.respondAfterRemoval(queue.loop(), response, messages));
                 }
-            });
+            }));
         }
     }
 
@@ -612,6 +616,16 @@ public final class ServerSession
     // ---- consuming
 
     @Override
+    public OutputHold holdOutput(byte[] content) {
+        return context.memory.budget().unsent().hold(this, content, content.length, false);
+    }
+
+    @Override
+    public void checkProgress(boolean continued) {
+        context.loop.execute(() -> stallDetector.check(continued));
+    }
+
+    @Override
     public void subscribe(ConsumerSpec consumerSpec, ConsumerTarget target, Callback<ConsumerHandle> callback) {
         usesNoLocal |= consumerSpec.noLocal();
         if (rejectIf(authorizer.read(consumerSpec.queue()), callback)) {
@@ -669,6 +683,9 @@ public final class ServerSession
             Queue queue = proxy.queue();
             if (queue.isRemoved()) {
                 response.failed(queue.loop(), host.noQueue(name));
+            } else if (!settled && !admin && queue.unackedAtLimit(this) > 0) {
+                response.failed(queue.loop(), new BrokerError.LimitReached(
+                        "unacknowledged messages", name, host.name(), queue.unackedAtLimit(this)));
             } else {
                 queue.get(consumer, () -> response.done(queue.loop(), null));
             }

@@ -3,6 +3,7 @@ package io.sluicemq.broker.vhost;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.OutputHold;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.confirm.CompletionParticipant;
@@ -12,12 +13,13 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
-import io.sluicemq.broker.memory.MemoryBudget;
+import io.sluicemq.broker.memory.UnsentMessageBudget;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueBrokerServices;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import io.sluicemq.store.JournalReadCallback;
@@ -122,9 +124,21 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
     }
 
     @Override
-    public void updateInFlight(long bytesBefore, long bytesNow) {
-        context.memory.adjust(
-                bytesNow - bytesBefore, MemoryBudget.largePart(bytesNow) - MemoryBudget.largePart(bytesBefore));
+    public void addInFlightBytes(long delta) {
+        context.memory.adjust(delta);
+    }
+
+    @Override
+    public OutputHold holdOutput(Object client, Message message, boolean retained) {
+        byte[] content = message.headerBytes() > message.bodyBytes() ? message.header() : message.body();
+        return context.memory.budget().unsent().hold(
+                client instanceof UnsentMessageBudget.Receiver receiver ? receiver : null,
+                content, message.sizeBytes(), retained);
+    }
+
+    @Override
+    public UnackedAllowance.Pool unackedPool() {
+        return context.memory.unackedPool();
     }
 
     @Override
@@ -319,10 +333,17 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
 
         @Override
         public void read(long[] positions, int count, long bytes, MessageReadCallback batch) {
-            context.memory.reads().reserve(bytes, () -> startRead(positions, count, bytes, batch));
+            boolean large = bytes / count >= OutputHold.MIN_BYTES;
+            Runnable reserve =
+                    () -> context.memory.reads().reserve(bytes, () -> startRead(positions, count, bytes, large, batch));
+            if (large) {
+                context.memory.budget().unsent().admitRead(context.loop, bytes, reserve);
+            } else {
+                reserve.run();
+            }
         }
 
-        private void startRead(long[] positions, int count, long bytes, MessageReadCallback batch) {
+        private void startRead(long[] positions, int count, long bytes, boolean large, MessageReadCallback batch) {
             context.journal().read(positions, count, new JournalReadCallback() {
                 private IOException decodeError;
                 private int decoded;
@@ -346,6 +367,9 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
                 public void onComplete(int records, IOException failure) {
                     context.memory.reads().release(bytes);
                     batch.onComplete(decoded, decodeError == null ? failure : decodeError);
+                    if (large) {
+                        context.memory.budget().unsent().onReadCompleted(bytes);
+                    }
                 }
             });
         }

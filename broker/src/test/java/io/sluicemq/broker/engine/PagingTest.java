@@ -4,6 +4,7 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.Delivery;
@@ -333,7 +334,7 @@ class PagingTest {
     }
 
     @Test
-    void shouldServeAGetThatHadToWaitForMemory() {
+    void shouldRefuseGetsAtTheLimitOfUnacknowledgedMessages() {
         broker = JournaledTestBroker.open(TINY_MEMORY);
         producer = broker.connect(0);
         taker = broker.connect(1);
@@ -342,14 +343,14 @@ class PagingTest {
         producer.does(() -> producer.client.addBufferedBytes(1 << 20));
         List<Delivery> held = new ArrayList<>();
         RecordingCallback<Delivery> next = taker.asks(reply -> taker.client.get("q", false, reply));
-        while (next.done) {
+        while (next.error == null) {
             held.add(next.result());
             next = taker.asks(reply -> taker.client.get("q", false, reply));
         }
         assertThat(held.size()).isBetween(1024, 2100);
+        assertThat(next.error).isInstanceOf(BrokerError.LimitReached.class);
         taker.settlesAll(held, Outcome.ACCEPTED);
-        assertThat(next.done).isTrue();
-        assertThat(TestBroker.text(next.result())).isEqualTo("m" + held.size());
+        assertThat(TestBroker.text(taker.gets("q"))).isEqualTo("m" + held.size());
     }
 
     // ---- consumers

@@ -163,7 +163,6 @@ class UnackedPagingTest {
             client.does(taken.getLast()::releaseMessage);
         }
         assertBounded();
-        assertThat(taken.getFirst().reacquireMessage()).isFalse();
 
         client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)).result();
         assertThat(broker.messageBytes()).isEqualTo((long) COUNT * Message.OVERHEAD_BYTES);

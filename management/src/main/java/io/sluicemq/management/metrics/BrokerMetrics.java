@@ -138,6 +138,18 @@ final class BrokerMetrics {
                 counter("sluicemq_page_out_bytes_total", "Bytes paged out to the journal.", count("pagedOutBytes")),
                 counter("sluicemq_page_ins_total", "Messages paged in from the journal.", count("readBack")),
                 counter("sluicemq_page_in_bytes_total", "Bytes paged in from the journal.", count("readBackBytes")),
+                gauge("sluicemq_unsent_large_message_bytes",
+                        "Size of the deliveries of 64 KiB or more that have not reached their sockets.",
+                        count("unsentBytes")),
+                gauge("sluicemq_page_ins_waiting",
+                        "Journal reads of large messages that are waiting for memory.",
+                        count("waitingReads")),
+                counter("sluicemq_stalled_connections_closed_total",
+                        "Connections closed because they did not read their large deliveries.",
+                        count("stalledConnectionsClosed")),
+                gauge("sluicemq_unacked_limits_reached",
+                        "Connections, counted per queue, at their memory limit for unacknowledged messages.",
+                        count("unackedLimitsReached")),
                 gauge("sluicemq_network_buffer_bytes", "Off-heap memory used by socket buffers.",
                         single(data -> data.server().networkBytes())));
     }

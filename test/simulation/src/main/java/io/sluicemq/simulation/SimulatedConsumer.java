@@ -201,7 +201,7 @@ final class SimulatedConsumer implements ConsumerTarget {
         int drainedLimits = limits;
         PendingCommand command = peer.simulation.command(
                 "a drain of a consumer of " + peer.name + " of " + queue,
-                () -> unwritten >= QueueConsumer.WINDOW_BYTES);
+                () -> unwritten >= QueueConsumer.LOW_MEMORY_WINDOW_BYTES);
         consumer.drain(new Callback<>() {
             @Override
             public void onSuccess(Void result) {

@@ -253,13 +253,13 @@ public final class JournaledMessages {
 
     private void forEachInMemory(Consumer<QueueEntry> each) {
         for (QueueEntry entry = unsettled.oldest(); entry != null; entry = entry.next) {
-            if (entry.position != QueueEntry.NOT_JOURNALED) {
+            if (entry.hasRecord()) {
                 each.accept(entry);
             }
         }
         for (int level = 0; level < ready.levels(); level++) {
             ready.forEachResident(level, entry -> {
-                if (entry.isJournaled()) {
+                if (entry.hasRecord()) {
                     each.accept(entry);
                 }
             });

@@ -57,6 +57,17 @@ public final class QueueConsumers {
         return all.size() > filtering;
     }
 
+    /** Returns whether an unfiltered consumer could take a message now, given shared credit. Visits every consumer. */
+    public boolean canTakeHead() {
+        for (int i = 0; i < all.size(); i++) {
+            QueueConsumer consumer = all.get(i);
+            if (!consumer.filters() && consumer.hasDemand() && consumer.isWindowOpen() && isEligible(consumer)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     public boolean hasExclusive() {
         for (int i = 0; i < all.size(); i++) {
             if (all.get(i).spec().exclusive() && !all.get(i).browses()) {

@@ -17,7 +17,7 @@ public interface QueueContext extends QueueEntryOwner {
 
     boolean isRemoved();
 
-    /** Deletes the queue, dropping its messages and cancelling its consumers. */
+    /** Deletes the queue, dropping its messages and cancelling its consumers, once its dead letters are safe. */
     void remove();
 
     QueueJournal journal();

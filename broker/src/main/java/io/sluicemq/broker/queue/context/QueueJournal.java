@@ -34,7 +34,7 @@ public interface QueueJournal {
     /** Returns the size of the record that {@link #writeTransient} wrote last. */
     int lastRecordBytes();
 
-    /** Releases a transient record whose message was paged in or removed. */
+    /** Releases a transient record whose message was removed. */
     void releaseTransient(long position, int share);
 
     /** Schedules an asynchronous page-out of the queue. */

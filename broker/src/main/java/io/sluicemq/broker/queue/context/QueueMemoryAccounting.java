@@ -1,6 +1,8 @@
 package io.sluicemq.broker.queue.context;
 
 import io.sluicemq.api.Message;
+import io.sluicemq.api.OutputHold;
+import io.sluicemq.broker.queue.entry.UnackedAllowance;
 
 /** Counts the message memory that queues use, and tells them when to page. Called on the queue's loop. */
 public interface QueueMemoryAccounting {
@@ -29,6 +31,16 @@ public interface QueueMemoryAccounting {
     /** Reverses {@link #retain} and drops the queue's reference. */
     void release(Message message);
 
-    /** Updates the bytes of one consumer's presettled deliveries that have not reached its socket. */
-    void updateInFlight(long bytesBefore, long bytesNow);
+    /** Counts a change in the size of the small presettled deliveries that have not reached their sockets. */
+    void addInFlightBytes(long delta);
+
+    /**
+     * Accounts for a large message until it has reached a socket.
+     *
+     * @param client the identity of the receiving connection; null if the hold ends without its help
+     * @param retained whether the queue {@linkplain #retain retains} the message meanwhile
+     */
+    OutputHold holdOutput(Object client, Message message, boolean retained);
+
+    UnackedAllowance.Pool unackedPool();
 }

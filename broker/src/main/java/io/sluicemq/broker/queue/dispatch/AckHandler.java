@@ -67,6 +67,7 @@ public final class AckHandler {
     public boolean settle(QueueEntry entry, Outcome outcome, Completion completion, boolean committed) {
         QueueConsumer consumer = entry.consumer;
         consumer.onSettled(entry.message.sizeBytes());
+        dispatcher.onSettled(entry);
         unacked.remove(entry);
         queue.metrics().addCounts(0, 0, -1);
         if (queue.isRemoved()) {

@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.dispatch;
 
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.OutputHold;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
@@ -49,6 +50,7 @@ public final class Dispatcher {
     private final PagedEntryMapper mapper;
     private final ArrayDeque<PendingGet> gets = new ArrayDeque<>(0);
     private final ConsumerDrainTracker drains = new ConsumerDrainTracker(this);
+    private final ConsumerMemoryTracker consumerMemory;
     private SelectorScanner scanner;
     private QueuePager pager;
     private boolean dispatching;
@@ -72,6 +74,7 @@ public final class Dispatcher {
         this.unacked = unacked;
         this.journaled = journaled;
         this.mapper = mapper;
+        this.consumerMemory = new ConsumerMemoryTracker(queue, consumers, this::dispatch);
         enablePaging(null);
     }
 
@@ -221,9 +224,12 @@ public final class Dispatcher {
         }
     }
 
-    /** Returns whether an unfiltered consumer or a get wants the head of the queue. */
-    public boolean hasDemand() {
-        return consumers.hasUnfiltered() || !gets.isEmpty();
+    private boolean hasDemand() {
+        return consumers.hasUnfiltered() || hasPendingGets();
+    }
+
+    public boolean hasPendingGets() {
+        return !gets.isEmpty();
     }
 
     private void take(QueueEntry entry, QueueConsumer consumer) {
@@ -235,6 +241,7 @@ public final class Dispatcher {
     private void assign(QueueEntry entry, QueueConsumer consumer) {
         entry.assignTo(consumer);
         consumer.onDelivered(entry.windowBytes());
+        consumerMemory.onDelivered(consumer, entry.message, pager != null);
         consumers.onDelivered(consumer, groups.anyReady());
         groups.onDelivered(entry, consumer);
         if (consumer.isPresettled()) {
@@ -242,10 +249,7 @@ public final class Dispatcher {
                 undeliverable.onRemoved(entry);
             }
             dequeue.removePresettled(entry);
-            if (!consumer.hasEnded()) {
-                queue.memory().updateInFlight(consumer.unwrittenBytes() - entry.windowBytes(),
-                        consumer.unwrittenBytes());
-            }
+            consumerMemory.updateInFlight(consumer);
         } else {
             awaitAck(entry);
         }
@@ -353,7 +357,8 @@ public final class Dispatcher {
         QueueEntry copy = entry.copy();
         copy.assignTo(consumer);
         consumer.onDelivered(copy.windowBytes());
-        queue.memory().updateInFlight(consumer.unwrittenBytes() - copy.windowBytes(), consumer.unwrittenBytes());
+        consumerMemory.onDelivered(consumer, copy.message, pager != null);
+        consumerMemory.updateInFlight(consumer);
         queue.metrics().onDelivered(false);
         copy.deliver(loop);
     }
@@ -384,10 +389,21 @@ public final class Dispatcher {
             return;
         }
         consumer.onWritten(bytes);
-        if (consumer.isPresettled()) {
-            queue.memory().updateInFlight(consumer.unwrittenBytes() + bytes, consumer.unwrittenBytes());
-        }
+        consumerMemory.onWritten(consumer);
         reoffer(consumer);
+    }
+
+    void onSettled(QueueEntry entry) {
+        consumerMemory.onSettled(entry.consumer, entry.message);
+    }
+
+    public void onConsumerEnded(QueueConsumer consumer) {
+        consumerMemory.onEnded(consumer);
+    }
+
+    /** Returns the number of a connection's unacknowledged messages if it may receive no more, otherwise 0. */
+    public int unackedAtLimit(Object client) {
+        return consumerMemory.unackedAtLimit(client);
     }
 
     public void drain(QueueConsumer consumer, Runnable callback) {
@@ -445,9 +461,15 @@ public final class Dispatcher {
             if (entry == null) {
                 next.ifEmpty.run();
             } else {
+                OutputHold hold = queue.memory().holdOutput(null, entry.message, !next.receiver.isPresettled());
                 take(entry, next.receiver);
                 entry.remaining = ready.size();
                 entry.deliver(loop);
+                if (hold != OutputHold.NONE) {
+                    // By then the protocol has its own hold.
+                    Loop client = next.receiver.clientLoop();
+                    loop.send(client, () -> client.send(loop, hold::release));
+                }
             }
         }
     }

@@ -16,6 +16,9 @@ public final class QueueConsumer {
     /** Maximum bytes in flight between a queue and one consumer's socket. */
     public static final int WINDOW_BYTES = 256 * 1024;
 
+    /** The same limit while message memory is exhausted. */
+    public static final int LOW_MEMORY_WINDOW_BYTES = 16 * 1024;
+
     /** The consumer argument that marks an admin operation; no protocol passes this name through. */
     public static final String ADMIN_ARGUMENT = "";
 
@@ -34,6 +37,8 @@ public final class QueueConsumer {
     private long delivered;
     private int limitChanges;
     private long windowBytes = WINDOW_BYTES;
+    /** The part of the window that is unavailable until the next write. */
+    private int withheldBytes;
     private long writtenBytes;
     private ConsumerHandle.PauseReason paused = ConsumerHandle.PauseReason.NONE;
     /** Whether an operator has paused the queue. */
@@ -53,6 +58,9 @@ public final class QueueConsumer {
     /** For a scanning consumer: whether unscanned messages may exist. */
     public boolean mayMatch = true;
     public boolean inRotation;
+    public final UnsentDeliveries unsent = new UnsentDeliveries();
+    /** Null until its first unacknowledged delivery, and without paging. */
+    public UnackedAllowance allowance;
 
     /** @param client the identity of its connection */
     public QueueConsumer(ConsumerSpec spec, ConsumerTarget sink, Loop clientLoop, Object client) {
@@ -170,20 +178,26 @@ public final class QueueConsumer {
 
     /** Like {@link #canTake}, ignoring the window and shared credit. */
     public boolean hasDemand() {
-        return !ended && paused == ConsumerHandle.PauseReason.NONE && !queuePaused && credit > 0 && delivered < limit;
+        return !ended && paused == ConsumerHandle.PauseReason.NONE && !queuePaused && credit > 0 && delivered < limit
+                && (allowance == null || !allowance.isExhausted() || unsettled == 0);
     }
 
     public boolean isWindowOpen() {
-        return windowBytes > 0;
+        return windowBytes > withheldBytes;
+    }
+
+    /** Applies {@link #LOW_MEMORY_WINDOW_BYTES} until the next write. */
+    public void shrinkWindow() {
+        withheldBytes = WINDOW_BYTES - LOW_MEMORY_WINDOW_BYTES;
     }
 
     public boolean canTake() {
-        return hasDemand() && windowBytes > 0 && (!spec.sharedCredit() || granted > 0);
+        return hasDemand() && isWindowOpen() && (!spec.sharedCredit() || granted > 0);
     }
 
     /** Requests shared credit, once, if nothing else prevents a delivery. */
     public void requestCredit(Loop loop) {
-        if (spec.sharedCredit() && granted == 0 && !creditRequested && hasDemand() && windowBytes > 0) {
+        if (spec.sharedCredit() && granted == 0 && !creditRequested && hasDemand() && isWindowOpen()) {
             creditRequested = true;
             loop.send(clientLoop, sink::onCreditNeeded);
         }
@@ -233,6 +247,7 @@ public final class QueueConsumer {
     }
 
     public void onWritten(long bytes) {
+        withheldBytes = 0;
         windowBytes += bytes;
         writtenBytes += bytes;
     }

@@ -4,6 +4,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.base.Loop;
+import java.util.function.Consumer;
 
 /**
  * One message in one queue. It is owned by the queue's loop while ready and by the consumer's loop from delivery to
@@ -15,6 +16,9 @@ public final class QueueEntry implements Delivery, Runnable {
 
     /** The position of a message that is only in memory. */
     public static final long NOT_JOURNALED = -1;
+
+    /** Paging out a smaller unacknowledged message would free less memory than its entry keeps. */
+    public static final int MIN_PAGEABLE_BYTES = 2 * Message.OVERHEAD_BYTES;
 
     private static final byte READY = 0;
     private static final byte DELIVERING = 1;
@@ -59,7 +63,7 @@ public final class QueueEntry implements Delivery, Runnable {
     public QueueConsumer consumer;
     /**
      * Journal position or {@link #NOT_JOURNALED}; changed by compaction. The lowest bit marks the transient record of
-     * a paged-out unacknowledged message, as in the paged index.
+     * a message that is or was paged out, as in the paged index.
      */
     public long position = NOT_JOURNALED;
     /** Bytes of its record that this entry accounts for. */
@@ -158,12 +162,13 @@ public final class QueueEntry implements Delivery, Runnable {
     }
 
     @Override
-    public boolean reacquireMessage() {
+    public void reloadMessage(Loop caller, Consumer<Message> callback) {
         Message current = message;
         if (current.hasContent()) {
-            delivered = current;
+            callback.accept(current);
+        } else {
+            caller.send(queue.loop(), () -> queue.readUnacked(this, caller, callback));
         }
-        return delivered != null;
     }
 
     /**
@@ -231,6 +236,11 @@ public final class QueueEntry implements Delivery, Runnable {
         this.completion = completion;
         state = SETTLING;
         consumer.clientLoop().send(queue.loop(), this);
+    }
+
+    /** Returns whether it has a durable or transient record, so that paging it out needs no write. */
+    public boolean hasRecord() {
+        return position != NOT_JOURNALED;
     }
 
     /** Returns whether it has a record that survives a restart. */

@@ -2,8 +2,10 @@ package io.sluicemq.broker.queue.entry;
 
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import java.util.function.Consumer;
 
 /** The queue as its entries see it. The accessors may be called from any loop. */
 public interface QueueEntryOwner {
@@ -22,6 +24,9 @@ public interface QueueEntryOwner {
 
     /** Called on the queue's loop when a get or an ended consumer no longer references an unacknowledged message. */
     void onMessageReleased();
+
+    /** Called on the queue's loop to read a paged-out unacknowledged message; see {@link Delivery#reloadMessage}. */
+    void readUnacked(QueueEntry entry, Loop caller, Consumer<Message> callback);
 
     /**
      * Called on the queue's loop when a delivery has been settled.

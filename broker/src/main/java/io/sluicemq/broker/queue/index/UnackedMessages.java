@@ -49,7 +49,7 @@ public final class UnackedMessages {
 
     /** Returns whether paging out would free at least as much memory as the entry keeps. */
     public static boolean isPageable(QueueEntry entry) {
-        return entry.message.sizeBytes() >= 2 * Message.OVERHEAD_BYTES && entry.message.hasContent();
+        return entry.message.sizeBytes() >= QueueEntry.MIN_PAGEABLE_BYTES && entry.message.hasContent();
     }
 
     /** Returns each entry once, oldest first; null if all were returned. */

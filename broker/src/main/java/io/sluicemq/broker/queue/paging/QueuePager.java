@@ -31,14 +31,14 @@ import org.slf4j.LoggerFactory;
  * Pages a queue's ready messages out to the journal and back in. A new message goes straight to its level's
  * {@link PagedIndex} once the queue has used its share of memory; a transient one only if message memory is also more than
  * half full. Resident messages are paged out when memory is low, one {@link PageOutBudget} per loop iteration. Messages are
- * paged in ahead of consumers, which releases their transient records.
+ * paged in ahead of consumers. They keep their records, so that they can leave memory again without a write.
  *
  * <p>A per-queue limit covers resident and unsettled messages. One ready message always stays resident. If unsettled
- * messages fill the limit, messages are paged in singly until more than {@value #MAX_UNSETTLED_ON_LOW_MEMORY} are
- * unsettled. A message that the journal cannot accept stays in memory regardless of the limit.
+ * messages fill the limit, messages are paged in singly.
+ * A message that the journal cannot accept stays in memory regardless of the limit.
  *
  * <p>Invariants: in each level, resident messages precede paged ones. At most one page-in is in flight, and its entries
- * leave the index only to consumers. A resident entry never has a {@link PagedIndex#TRANSIENT} location.
+ * leave the index only to consumers.
  */
 @LoopOwned
 public final class QueuePager implements PagedMessageExpiry {
@@ -54,8 +54,6 @@ public final class QueuePager implements PagedMessageExpiry {
 
     private static final long BATCH_BYTES = 1 << 20;
     private static final long MIN_BATCH_BYTES = 16 << 10;
-    /** When memory is low, page-in stops above this number of unsettled messages. */
-    private static final int MAX_UNSETTLED_ON_LOW_MEMORY = 1024;
     private static final int NONE = -1;
 
     /** With a per-queue limit, read-ahead waits until a quarter of it is free, so that reads are batched. */
@@ -75,7 +73,7 @@ public final class QueuePager implements PagedMessageExpiry {
     private final PagedEntryMapper mapper;
     private final DequeueHandler dequeue;
     private final JournaledMessages journaled;
-    private final BooleanSupplier hasDemand;
+    private final BooleanSupplier hasPendingGets;
     private final Runnable onReadCompleted;
     private long indexBytes;
     private int pinned;
@@ -90,23 +88,23 @@ public final class QueuePager implements PagedMessageExpiry {
     private boolean backingOff;
 
     /**
-     * @param hasDemand whether a consumer or get wants the head of the queue
+     * @param hasPendingGets whether a get is waiting for the head of the queue
      * @param onReadCompleted run after each read, and after the back-off that follows a failed one
      */
     public QueuePager(
             QueueContext queue, ReadyMessages ready, UnackedMessages unacked, QueueConsumers consumers,
-            PagedEntryMapper mapper, DequeueHandler dequeue, JournaledMessages journaled, BooleanSupplier hasDemand,
+            PagedEntryMapper mapper, DequeueHandler dequeue, JournaledMessages journaled, BooleanSupplier hasPendingGets,
             Runnable onReadCompleted) {
         this.queue = queue;
         this.ready = ready;
         this.loop = queue.loop();
         this.unacked = unacked;
-        this.unackedPager = new UnackedMessagePager(queue, unacked, consumers, onReadCompleted);
+        this.unackedPager = new UnackedMessagePager(queue, unacked, consumers);
         this.consumers = consumers;
         this.mapper = mapper;
         this.dequeue = dequeue;
         this.journaled = journaled;
-        this.hasDemand = hasDemand;
+        this.hasPendingGets = hasPendingGets;
         this.onReadCompleted = onReadCompleted;
         this.charges = new PagedMessageCharges(loop);
         dequeue.deadLetterBacklog().enablePaging(onReadCompleted, this::logReadFailure);
@@ -151,7 +149,15 @@ public final class QueuePager implements PagedMessageExpiry {
 
     /** Returns how many messages of the highest level stay resident so that consumers can proceed. */
     private int minResident() {
-        return hasDemand.getAsBoolean() || isLimited() && !queue.memory().isMemoryLow() ? 1 : 0;
+        boolean low = queue.memory().isMemoryLow();
+        if (low && ready.residentBytes() > queue.memory().maxResidentBytes()) {
+            return canDeliverHead() ? 1 : 0;
+        }
+        return consumers.hasUnfiltered() || hasPendingGets.getAsBoolean() || isLimited() && !low ? 1 : 0;
+    }
+
+    private boolean canDeliverHead() {
+        return hasPendingGets.getAsBoolean() || consumers.canTakeHead();
     }
 
     public boolean needsPageOut() {
@@ -271,7 +277,7 @@ public final class QueuePager implements PagedMessageExpiry {
             }
             long location = entry.position;
             int share = entry.share;
-            if (!entry.isJournaled()) {
+            if (!entry.hasRecord()) {
                 long position =
                         consumers.allowTransientPaging()
                                 ? queue.journal().writeTransient(entry.message)
@@ -285,7 +291,7 @@ public final class QueuePager implements PagedMessageExpiry {
                 location = position + PagedIndex.TRANSIENT;
                 share = queue.journal().lastRecordBytes();
             }
-            budget.spend(entry.isJournaled() ? 0 : share);
+            budget.spend(entry.hasRecord() ? 0 : share);
             moveToIndex(level, entry, location, share);
             queue.memory().release(entry.message);
         }
@@ -383,9 +389,12 @@ public final class QueuePager implements PagedMessageExpiry {
 
     /** @param deliverable whether this level or a higher one has resident messages; if not, dispatch is stalled */
     private boolean mayLoad(int level, boolean deliverable) {
+        if (firstBytes(level) > queue.memory().maxResidentBytes()) {
+            return !deliverable && canDeliverHead(); // it must not wait in memory for a consumer
+        }
         int resident = ready.resident(level);
         if (queue.memory().isMemoryLow() || freeBytes() <= 0 || freeMessages() <= 0) {
-            return !deliverable && mayAddUnacked();
+            return !deliverable;
         }
         return !deliverable
                 // Otherwise messages read ahead would be paged out again at once.
@@ -395,10 +404,6 @@ public final class QueuePager implements PagedMessageExpiry {
                         && (maxBytes == NONE
                                 || freeBytes() >= Math.max(maxBytes / MIN_FREE_DIVISOR, firstBytes(level)))
                         && (maxMessages == NONE || freeMessages() >= maxMessages / MIN_FREE_DIVISOR);
-    }
-
-    private boolean mayAddUnacked() {
-        return unacked.size() <= MAX_UNSETTLED_ON_LOW_MEMORY && !unackedPager.isBehind();
     }
 
     private long firstBytes(int level) {
@@ -523,9 +528,6 @@ public final class QueuePager implements PagedMessageExpiry {
                     dequeue.correctSize(message,
                             sizeBytes(index.firstHeaderBytes(), index.firstBodyBytes()));
                 }
-                if (PagedIndex.isTransient(location)) {
-                    queue.journal().releaseTransient(PagedIndex.position(location), index.firstShare());
-                }
                 long known = location == PagedIndex.IN_MEMORY ? PagedIndex.pinnedKey(level, first) : location;
                 mapper.onPagedIn(message, first, known, index.firstShare(), index.firstExpiresAt());
                 index.removeFirst();
@@ -578,9 +580,6 @@ public final class QueuePager implements PagedMessageExpiry {
             read.charge(charges.take(PagedIndex.position(location)));
             queue.memory().retain(read);
             dequeue.correctSize(read, sizeBytes(headerBytes, bodyBytes));
-            if (PagedIndex.isTransient(location)) {
-                queue.journal().releaseTransient(PagedIndex.position(location), share);
-            }
             entry = mapper.toEntry(read, sequence, location, share, expiresAtMillis);
         }
     }
@@ -593,8 +592,8 @@ public final class QueuePager implements PagedMessageExpiry {
         List<Message> pagedOut = new ArrayList<>();
         QueueEntry last = ready.last(level);
         while (last != null && last.sequence > entry.sequence) {
-            moveToIndex(level, last, last.position, last.isJournaled() ? last.share : 0);
-            if (last.isJournaled()) {
+            moveToIndex(level, last, last.position, last.hasRecord() ? last.share : 0);
+            if (last.hasRecord()) {
                 pagedOut.add(last.message);
             }
             last = ready.last(level);
@@ -647,7 +646,7 @@ public final class QueuePager implements PagedMessageExpiry {
 
     /** Returns whether reads for filtering consumers are currently allowed. */
     public boolean mayScan() {
-        return !backingOff && (!queue.memory().isMemoryLow() || mayAddUnacked());
+        return !backingOff;
     }
 
     /** Returns the byte limit of one read for filtering consumers. */

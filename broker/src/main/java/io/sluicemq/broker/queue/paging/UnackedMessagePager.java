@@ -21,29 +21,18 @@ import io.sluicemq.broker.queue.index.UnackedMessages;
 @LoopOwned
 final class UnackedMessagePager {
 
-    /** While memory is low, page-in stops above this size of unacknowledged messages in memory. */
-    private static final long MAX_BYTES_ON_LOW_MEMORY = 4 << 20;
-
     private final QueueContext queue;
     private final UnackedMessages unacked;
     private final QueueConsumers consumers;
-    private final Runnable resumePageIn;
     private boolean running;
     /** Whether a deferred entry may have become pageable since the current pass started. */
     private boolean requested;
     private boolean journalFull;
 
-    UnackedMessagePager(QueueContext queue, UnackedMessages unacked, QueueConsumers consumers, Runnable resumePageIn) {
+    UnackedMessagePager(QueueContext queue, UnackedMessages unacked, QueueConsumers consumers) {
         this.queue = queue;
         this.unacked = unacked;
         this.consumers = consumers;
-        this.resumePageIn = resumePageIn;
-    }
-
-    /** Returns whether page-in must wait, because deliveries would add to memory that cannot be freed. */
-    boolean isBehind() {
-        return queue.memory().isMemoryLow()
-                && (unacked.pageableBytes() > MAX_BYTES_ON_LOW_MEMORY || journalFull && exceedsShare());
     }
 
     private boolean exceedsShare() {
@@ -72,7 +61,6 @@ final class UnackedMessagePager {
     }
 
     private void continuePass(int deferred) {
-        boolean wasBehind = isBehind();
         PageOutBudget budget = new PageOutBudget();
         int retries = deferred;
         while (!budget.isExhausted() && exceedsShare()) {
@@ -93,15 +81,12 @@ final class UnackedMessagePager {
                 trim();
             }
         }
-        if (wasBehind && !isBehind()) {
-            resumePageIn.run();
-        }
     }
 
     /** Pages out or defers an entry; returns the bytes written. */
     private int pageOut(QueueEntry entry) {
         // The messages of a deleted queue are never read again.
-        boolean needsRecord = !entry.isJournaled() && !queue.isRemoved();
+        boolean needsRecord = !entry.hasRecord() && !queue.isRemoved();
         if (!entry.isSent() || needsRecord && !write(entry)) {
             unacked.defer(entry);
             return 0;
@@ -132,6 +117,5 @@ final class UnackedMessagePager {
     private void onJournalWritable() {
         journalFull = false;
         trim();
-        resumePageIn.run();
     }
 }

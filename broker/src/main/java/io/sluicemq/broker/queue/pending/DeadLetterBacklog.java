@@ -43,6 +43,9 @@ public final class DeadLetterBacklog {
         }
     }
 
+    /** An action that waits until {@link #sent} reaches {@code target}. */
+    private record PendingFlush(long target, Runnable action) {}
+
     private final QueueContext queue;
     private final JournaledMessages journaled;
     private final DequeueHandler dequeue;
@@ -51,8 +54,11 @@ public final class DeadLetterBacklog {
     private Runnable onProgress;
     private Consumer<IOException> onReadFailed;
     private long memoryBytes;
+    private final ArrayDeque<PendingFlush> flushes = new ArrayDeque<>(0);
+    private long sent;
     /** Whether a task, read or retry is pending. */
     private boolean busy;
+    private boolean reading;
 
     DeadLetterBacklog(QueueContext queue, JournaledMessages journaled, DequeueHandler dequeue) {
         this.queue = queue;
@@ -83,7 +89,7 @@ public final class DeadLetterBacklog {
     /** Adds a message or placeholder. Its record, if any, must be registered as a pending dead letter. */
     void add(Message message, DeadLetterEvent.Reason reason, long location, int share, Completion completion) {
         if (onProgress == null || waiting.isEmpty() && message.hasContent() && freeBytes() > 0) {
-            queue.deadLetters().deadLetter(message, reason, location, share, completion);
+            queue.deadLetters().deadLetter(message, reason, releaseIfTransient(location, share), share, completion);
             return;
         }
         boolean resident = message.hasContent() && memoryBytes + message.sizeBytes() <= freeBytes();
@@ -128,23 +134,64 @@ public final class DeadLetterBacklog {
             busy = true;
             queue.loop().execute(() -> new DeadLetterBatch().start());
         }
+        if (!flushes.isEmpty()) {
+            queue.loop().execute(this::completeFlushes);
+        }
+    }
+
+    /**
+     * Runs {@code action} once the dead letters that wait now are in the journal, possibly at once. It does not wait for
+     * a full address, nor for a journal that makes no progress for 5 seconds: the action may be what frees them.
+     */
+    public void flush(Runnable action) {
+        if (waiting.isEmpty() && queue.deadLetters().blockedDeadLetterBytes() == 0 && flushes.isEmpty()) {
+            action.run();
+            return;
+        }
+        PendingFlush flush = new PendingFlush(sent + waiting.size(), action);
+        flushes.add(flush);
+        scheduleTimeout(flush, sent);
+        completeFlushes();
+    }
+
+    private void scheduleTimeout(PendingFlush flush, long sentBefore) {
+        queue.loop().schedule(RETRY_NANOS, () -> {
+            if (flushes.contains(flush) && (sent > sentBefore || reading)) {
+                scheduleTimeout(flush, sent);
+            } else if (flushes.remove(flush)) {
+                flush.action.run();
+            }
+        });
+    }
+
+    private void completeFlushes() {
+        while (!flushes.isEmpty() && (queue.deadLetters().blockedDeadLetters() > 0
+                || sent >= flushes.peek().target && queue.deadLetters().blockedDeadLetterBytes() == 0)) {
+            flushes.poll().action.run();
+        }
     }
 
     private long currentPosition(WaitingDeadLetter deadLetter) {
         return journaled.deadLetterPosition(PagedIndex.position(deadLetter.location));
     }
 
+    /** Returns the position of the durable record, if there is one. */
+    private long releaseIfTransient(long location, int share) {
+        if (!PagedIndex.isTransient(location)) {
+            return location;
+        }
+        queue.journal().releaseTransient(journaled.completeDeadLetter(PagedIndex.position(location)), share);
+        return QueueEntry.NOT_JOURNALED;
+    }
+
     private void sendFirst(Message message) {
         // It stays first during these calls, so that a re-entrant dead letter cannot overtake it.
         WaitingDeadLetter first = waiting.getFirst();
-        long position = first.location;
-        if (PagedIndex.isTransient(position)) {
-            queue.journal().releaseTransient(journaled.completeDeadLetter(PagedIndex.position(position)), first.share);
-            position = QueueEntry.NOT_JOURNALED;
-        }
+        long position = releaseIfTransient(first.location, first.share);
         addMemory(-first.memoryBytes());
         dequeue.correctSize(message, first.sizeBytes);
         waiting.removeFirst();
+        sent++;
         queue.deadLetters().deadLetter(message, first.reason, position, first.share, first.completion);
     }
 
@@ -173,6 +220,7 @@ public final class DeadLetterBacklog {
             if (toRead == 0) {
                 onComplete(0, null);
             } else {
+                reading = true;
                 queue.journal().read(positions, toRead, readBytes, this);
             }
         }
@@ -184,6 +232,7 @@ public final class DeadLetterBacklog {
 
         @Override
         public void onComplete(int read, IOException failure) {
+            reading = false;
             for (int i = 0; i < count; i++) {
                 WaitingDeadLetter first = waiting.getFirst();
                 if (first.message == null && messages.isEmpty()) {

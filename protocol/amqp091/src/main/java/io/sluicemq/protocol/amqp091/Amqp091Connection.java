@@ -5,7 +5,6 @@ import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.ChunkedOutput;
 import io.sluicemq.api.ConnectionDetails;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
@@ -33,7 +32,6 @@ import io.sluicemq.protocol.amqp091.codec.ProtocolFaultException;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.amqp091.codec.ShortStringCache;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -75,7 +73,7 @@ final class Amqp091Connection implements ProtocolEngine, SessionListener, FrameH
     private final PublisherBackpressure backpressure;
     private final ParkedPublishLimiter parkedPublishes;
     private final OutputFlushNotifier windows;
-    private long sentBytes;
+    private final ChunkedBodyTracker chunkedBodies = new ChunkedBodyTracker();
     private final DeferredSettlementQueue lateSettlements;
     private final ConnectionLogger log;
 
@@ -167,40 +165,16 @@ final class Amqp091Connection implements ProtocolEngine, SessionListener, FrameH
     }
 
     /** Queues large output after the bytes already buffered. */
-    void write(ChunkedOutput bytes) {
+    void write(ChunkedBodyFrames frames) {
         recordWrite();
-        transport.write(new CountingOutput(bytes));
+        if (phase != Phase.CLOSED) {
+            transport.write(chunkedBodies.track(frames, session));
+        }
     }
 
     /** Returns the total bytes of chunked output passed to the socket. */
     long sentBytes() {
-        return sentBytes;
-    }
-
-    private final class CountingOutput implements ChunkedOutput {
-
-        private final ChunkedOutput bytes;
-        private long reached;
-
-        CountingOutput(ChunkedOutput bytes) {
-            this.bytes = bytes;
-        }
-
-        @Override
-        public long length() {
-            return bytes.length();
-        }
-
-        @Override
-        public void copy(long position, ByteBuffer target) {
-            int before = target.position();
-            bytes.copy(position, target);
-            long end = position + target.position() - before;
-            if (end > reached) {
-                sentBytes += end - reached;
-                reached = end;
-            }
-        }
+        return chunkedBodies.sentBytes();
     }
 
     PublishMetadata publishMetadata(BasicProperties properties) {
@@ -800,6 +774,7 @@ final class Amqp091Connection implements ProtocolEngine, SessionListener, FrameH
     @Override
     public void closed() {
         markClosed();
+        chunkedBodies.onClosed();
         release();
     }
 
@@ -888,6 +863,11 @@ final class Amqp091Connection implements ProtocolEngine, SessionListener, FrameH
     @Override
     public void onCloseRequested(String reason) {
         forceClose(reason);
+    }
+
+    @Override
+    public void onOutputStalled(String reason) {
+        abort(); // connection.close would wait behind the unsent body
     }
 
     /** Closes the connection with 320 (connection-forced). */

@@ -45,8 +45,6 @@ final class ChannelConsumeHandler {
     private long lastConsumerNumber;
     /** Tags up to this one may have been revoked from a slow consumer; the client can still acknowledge them. */
     private long maxRevokedTag;
-    /** Set once basic.recover requeues a paged-out message, so that later messages do not overtake it. */
-    private boolean recoverRequeues;
 
     ChannelConsumeHandler(Amqp091Channel channel, Amqp091Connection connection) {
         this.channel = channel;
@@ -327,6 +325,18 @@ final class ChannelConsumeHandler {
     private final class LimiterOutput implements ChannelDeliveryLimiter.Output {
 
         @Override
+        public boolean load(Delivery delivery) {
+            return !(delivery instanceof ResentDelivery resent)
+                    || resent.reloaded().load(resent, connection.session(), this::onLoaded);
+        }
+
+        private void onLoaded() {
+            if (channel.isOpen()) {
+                limiter.dispatch();
+            }
+        }
+
+        @Override
         public void write(ChannelConsumer consumer, Delivery delivery) {
             ChannelConsumeHandler.this.write(consumer, delivery);
         }
@@ -343,6 +353,10 @@ final class ChannelConsumeHandler {
     }
 
     private void write(ChannelConsumer consumer, Delivery delivery) {
+        if (delivery instanceof ResentDelivery resent && !resent.reloaded().isPresent()) {
+            connection.settleLater(delivery, Outcome.RELEASED);
+            return;
+        }
         if (consumer.addBuffered(delivery.windowBytes())) {
             connection.deferWindowRelease(consumer);
         }
@@ -544,16 +558,12 @@ final class ChannelConsumeHandler {
         if (method == MethodId.BASIC_RECOVER) {
             FrameEncoder.basicRecoverOk(connection.out(), channel.number());
         }
-        recoverRequeues = false;
         unacked.removeUpTo(lastDeliveryTag, requeues ? requeue : resend);
         limiter.dispatch();
     }
 
     private void resend(long tag, Delivery delivery, ChannelConsumer consumer) {
         if (consumer == null || consumer.ended()) {
-            settle(delivery, consumer, Outcome.REQUEUED);
-        } else if (recoverRequeues || !delivery.reacquireMessage()) {
-            recoverRequeues = true;
             settle(delivery, consumer, Outcome.REQUEUED);
         } else {
             limiter.onSettled();

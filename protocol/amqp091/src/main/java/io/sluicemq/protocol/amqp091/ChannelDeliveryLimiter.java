@@ -16,7 +16,8 @@ import java.util.Iterator;
  * is queued in order. This happens if its consumer predates the limit, the limit was lowered, the flow was stopped
  * while it was in flight, or the connection is unwritable.
  *
- * <p>Invariant: {@code unacked} grows only below the limit; a permitted delivery waits only for writability.
+ * <p>Invariant: {@code unacked} grows only below the limit; a permitted delivery waits only for writability or a
+ * journal read.
  */
 @LoopOwned
 final class ChannelDeliveryLimiter {
@@ -25,6 +26,9 @@ final class ChannelDeliveryLimiter {
     private static final int UNLIMITED_GRANT = 1000;
 
     interface Output {
+        /** Returns false while the message is read from the journal; {@link #dispatch} is called afterwards. */
+        boolean load(Delivery delivery);
+
         void write(ChannelConsumer consumer, Delivery delivery);
 
         boolean isWritable();
@@ -87,7 +91,8 @@ final class ChannelDeliveryLimiter {
         boolean settled = delivery.settled();
         boolean sendNow = flowing
                 && (settled ? pendingSettled.isEmpty() : pending.isEmpty() && belowLimit())
-                && output.isWritable();
+                && output.isWritable()
+                && output.load(delivery);
         if (sendNow) {
             send(consumer, delivery);
         } else {
@@ -136,7 +141,8 @@ final class ChannelDeliveryLimiter {
             PendingDelivery next = pendingSettled.poll();
             send(next.consumer, next.delivery);
         }
-        while (flowing && !pending.isEmpty() && belowLimit() && output.isWritable()) {
+        while (flowing && !pending.isEmpty() && belowLimit() && output.isWritable()
+                && output.load(pending.peek().delivery)) {
             PendingDelivery next = pending.poll();
             send(next.consumer, next.delivery);
         }

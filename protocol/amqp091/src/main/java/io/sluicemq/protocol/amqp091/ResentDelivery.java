@@ -3,27 +3,31 @@ package io.sluicemq.protocol.amqp091;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.connection.ReloadedMessage;
+import io.sluicemq.base.Loop;
+import java.util.function.Consumer;
 
 /** A delivery resent by basic.recover without requeue. It is not charged to the consumer's window again. */
-record ResentDelivery(Delivery original) implements Delivery {
+record ResentDelivery(Delivery original, ReloadedMessage reloaded) implements Delivery {
 
     static ResentDelivery of(Delivery delivery) {
-        return delivery instanceof ResentDelivery resent ? resent : new ResentDelivery(delivery);
+        return new ResentDelivery(
+                delivery instanceof ResentDelivery resent ? resent.original : delivery, new ReloadedMessage());
     }
 
     @Override
     public Message message() {
-        return original.message();
+        return reloaded.get();
     }
 
     @Override
     public void releaseMessage() {
-        original.releaseMessage();
+        reloaded.release();
     }
 
     @Override
-    public boolean reacquireMessage() {
-        return original.reacquireMessage();
+    public void reloadMessage(Loop caller, Consumer<Message> callback) {
+        original.reloadMessage(caller, callback);
     }
 
     @Override
@@ -68,7 +72,9 @@ record ResentDelivery(Delivery original) implements Delivery {
 
     @Override
     public void settle(Outcome outcome, Completion completion) {
-        original.settle(outcome, completion);
+        reloaded.release();
+        // The client has received the message once, even if it was not sent again.
+        original.settle(outcome == Outcome.RELEASED ? Outcome.REQUEUED : outcome, completion);
     }
 
     @Override

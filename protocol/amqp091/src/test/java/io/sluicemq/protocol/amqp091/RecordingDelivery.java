@@ -3,7 +3,9 @@ package io.sluicemq.protocol.amqp091;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
+import io.sluicemq.base.Loop;
 import java.util.List;
+import java.util.function.Consumer;
 
 /** A delivery that records its outcome and appends itself to a shared list when settled. */
 final class RecordingDelivery implements Delivery {
@@ -16,6 +18,7 @@ final class RecordingDelivery implements Delivery {
     boolean counted;
     boolean released;
     boolean pagedOut;
+    Runnable completeRead;
     long remaining;
     Outcome outcome;
 
@@ -39,9 +42,11 @@ final class RecordingDelivery implements Delivery {
     }
 
     @Override
-    public boolean reacquireMessage() {
-        released &= pagedOut;
-        return !released;
+    public void reloadMessage(Loop caller, Consumer<Message> callback) {
+        completeRead = () -> callback.accept(message);
+        if (!pagedOut) {
+            completeRead.run();
+        }
     }
 
     @Override

@@ -473,15 +473,23 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
                 waitsForOutput = true;
                 return true;
             }
-            if (!current.isInProgress() && resuming.nextHasOutcome()) {
+            if (current.isInProgress()) {
+                slice += sendFrame();
+            } else if (resuming.isEmpty()) {
+                if (maxMessageBytes != 0 && isTooLarge(pending.peek())) {
+                    skipOversized(pending.poll());
+                } else {
+                    slice += sendFrame();
+                }
+            } else if (resuming.nextHasOutcome()) {
                 sendOutcome();
-            } else
-                if (!current.isInProgress() && resuming.isEmpty() && maxMessageBytes != 0
-                        && isTooLarge(pending.peek())) {
-                            skipOversized(pending.poll());
-                        } else {
-                            slice += sendFrame();
-                        }
+            } else if (!resuming.loadNext(this::sendIfPossible)) {
+                return false;
+            } else if (resuming.skipUnreadable()) {
+                updateLimit();
+            } else {
+                slice += sendFrame();
+            }
         }
         finishDrainIfDone();
         return false;

@@ -6,8 +6,10 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.connection.ReloadedMessage;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
@@ -22,6 +24,7 @@ final class CrossConnectionDelivery implements Delivery {
     private final Loop loop;
     private final Delivery delivery;
     private final Supplier<ConsumerHandle> successor;
+    private final ReloadedMessage reloaded = new ReloadedMessage();
 
     /**
      * @param loop the event loop on which {@code delivery} must be settled
@@ -39,23 +42,27 @@ final class CrossConnectionDelivery implements Delivery {
         return delivery;
     }
 
+    ReloadedMessage reloaded() {
+        return reloaded;
+    }
+
     Loop loop() {
         return loop;
     }
 
     @Override
     public Message message() {
-        return delivery.message();
+        return reloaded.get();
     }
 
     @Override
     public void releaseMessage() {
-        delivery.releaseMessage();
+        reloaded.release();
     }
 
     @Override
-    public boolean reacquireMessage() {
-        return delivery.reacquireMessage();
+    public void reloadMessage(Loop caller, Consumer<Message> callback) {
+        delivery.reloadMessage(caller, callback);
     }
 
     @Override
@@ -110,6 +117,7 @@ final class CrossConnectionDelivery implements Delivery {
 
     @Override
     public void settle(Outcome outcome, Completion completion) {
+        reloaded.release();
         ConsumerHandle consumer = isUndeliverableHere(outcome) ? successor.get() : null;
         if (consumer == null) {
             settleOnOwner(outcome, completion);

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp10;
 
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.Delivery;
+import io.sluicemq.api.OutputHold;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameWriter;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
@@ -16,6 +17,7 @@ final class DeliveryFrameWriter {
     private final ConsumerLink link;
     private final Amqp10MessageEncoder message = new Amqp10MessageEncoder();
 
+    private OutputHold hold = OutputHold.NONE;
     private boolean inProgress;
     private boolean first;
     private boolean resumed;
@@ -72,6 +74,7 @@ final class DeliveryFrameWriter {
 
     void begin(Delivery delivery, int deliveryId, long deliveryTag, boolean resumes, boolean sentSettled) {
         message.prepare(delivery, nowMillis());
+        hold = link.connection().client().holdOutput(message.largestArray());
         inProgress = true;
         first = true;
         resumed = resumes;
@@ -112,5 +115,8 @@ final class DeliveryFrameWriter {
     void stop() {
         message.clear();
         inProgress = false;
+        OutputHold released = hold;
+        hold = OutputHold.NONE;
+        released.release();
     }
 }

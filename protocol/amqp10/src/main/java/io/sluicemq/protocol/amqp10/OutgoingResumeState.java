@@ -42,7 +42,8 @@ final class OutgoingResumeState {
     private int epoch;
 
     /** @param outcome the receiver's outcome; null if the delivery must be resent */
-    private record Entry(SuspendedLinkState.Outgoing suspended, Delivery delivery, DeliveryState outcome) {}
+    private record Entry(
+            SuspendedLinkState.Outgoing suspended, CrossConnectionDelivery delivery, DeliveryState outcome) {}
 
     /** Requeued only once the new consumer exists, so that the queue can exclude that consumer. */
     private record UndeliverableHere(Delivery delivery, Outcome outcome) {}
@@ -69,17 +70,13 @@ final class OutgoingResumeState {
         };
         Map<Long, DeliveryState> known = statesByTag(unsettled);
         epoch = retained.epoch() + 1;
-        boolean resending = resend;
         for (SuspendedLinkState.Outgoing each : retained.outgoing()) {
-            Delivery delivery = new CrossConnectionDelivery(current, each.loop(), each.delivery(), link::consumer);
+            CrossConnectionDelivery delivery =
+                    new CrossConnectionDelivery(current, each.loop(), each.delivery(), link::consumer);
             boolean isKnown = known.containsKey(each.tag());
             DeliveryState state = known.get(each.tag());
             Outcome outcome = isKnown ? ConsumerDispositionHandler.outcome(state) : null;
-            if (resending && isKnown && outcome == null) {
-                // A paged-out message is requeued, and so are the later ones, which would otherwise overtake it.
-                resending = delivery.reacquireMessage();
-            }
-            boolean requeue = outcome == null && !(isKnown && resending);
+            boolean requeue = outcome == null && !(isKnown && resend);
             if (outcome != null && CrossConnectionDelivery.isUndeliverableHere(outcome)) {
                 undeliverable.add(new UndeliverableHere(delivery, outcome));
             } else if (outcome != null || requeue) {
@@ -187,6 +184,22 @@ final class OutgoingResumeState {
                 .setResume(true);
     }
 
+    /** Returns false while the next delivery's message is read from the journal; {@code resume} runs afterwards. */
+    boolean loadNext(Runnable resume) {
+        CrossConnectionDelivery delivery = due.peek().delivery;
+        return delivery.reloaded().load(delivery, link.connection().client(), resume);
+    }
+
+    /** Requeues the next delivery if {@link #loadNext} could not read its message; returns whether it did. */
+    boolean skipUnreadable() {
+        if (due.peek().delivery.reloaded().isPresent()) {
+            return false;
+        }
+        total--;
+        link.connection().settleLater(due.poll().delivery, Outcome.RETURNED);
+        return true;
+    }
+
     Delivery nextDelivery() {
         return due.peek().delivery;
     }
@@ -207,6 +220,7 @@ final class OutgoingResumeState {
                 continue;
             }
             if (retain) {
+                each.delivery.releaseMessage();
                 retained.add(each.suspended);
             } else {
                 link.connection().settleLater(each.delivery, each.suspended.fallbackOutcome());

@@ -43,6 +43,12 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
         return this;
     }
 
+    /** Returns the array that holds most of the output: part of the message, or a copy made by its conversion. */
+    public byte[] largestArray() {
+        byte[] stored = head.length > body.length ? head : body;
+        return prefix.length() > stored.length ? prefix.bytes() : stored;
+    }
+
     /** Drops the references to the message, which may be large. */
     public void clear() {
         prefix.clear();

@@ -18,6 +18,8 @@ import java.util.UUID;
 /** Encodes AMQP values (part 1) into a growable, reusable array. Not thread-safe. */
 final class Amqp10ValueWriter {
 
+    private static final int MAX_RETAINED_BYTES = 16 << 10;
+
     private byte[] bytes;
     private int length;
 
@@ -26,6 +28,9 @@ final class Amqp10ValueWriter {
     }
 
     void clear() {
+        if (bytes.length > MAX_RETAINED_BYTES) {
+            bytes = new byte[MAX_RETAINED_BYTES];
+        }
         length = 0;
     }
 

@@ -1,0 +1,111 @@
+package io.sluicemq.broker.queue.dispatch;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.OutputHold;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.consumer.QueueConsumers;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.UnackedAllowance;
+import java.util.IdentityHashMap;
+import java.util.Map;
+
+/**
+ * Accounts for the memory that a queue's consumers keep in use and that paging cannot free: deliveries that have not
+ * reached their sockets, and the entries of unacknowledged messages.
+ */
+@LoopOwned
+final class ConsumerMemoryTracker {
+
+    private final QueueContext queue;
+    private final QueueConsumers consumers;
+    private final Runnable dispatch;
+    /** By connection, so that gets and resubscriptions do not evade the limit. Null until first needed. */
+    private Map<Object, UnackedAllowance> allowances;
+
+    ConsumerMemoryTracker(QueueContext queue, QueueConsumers consumers, Runnable dispatch) {
+        this.queue = queue;
+        this.consumers = consumers;
+        this.dispatch = dispatch;
+    }
+
+    /** Call directly after {@link QueueConsumer#onDelivered}. Without paging, stopping a consumer saves no memory. */
+    void onDelivered(QueueConsumer consumer, Message message, boolean paging) {
+        if (paging && !consumer.isPresettled()) {
+            allowance(consumer).add(message);
+        }
+        if (consumer.hasEnded()) {
+            return;
+        }
+        if (paging && queue.memory().isMemoryLow()) {
+            consumer.shrinkWindow();
+        }
+        if (message.sizeBytes() >= OutputHold.MIN_BYTES) {
+            consumer.unsent.add(consumer.writtenBytes() + consumer.unwrittenBytes(), message.sizeBytes(),
+                    queue.memory().holdOutput(consumer.client(), message, !consumer.isPresettled()));
+        }
+    }
+
+    /** Charges a presettled consumer's unsent bytes that have no hold. This may resume producers. */
+    void updateInFlight(QueueConsumer consumer) {
+        if (consumer.isPresettled()) {
+            queue.memory().addInFlightBytes(
+                    consumer.unsent.recharge(consumer.hasEnded() ? 0 : consumer.unwrittenBytes()));
+        }
+    }
+
+    private UnackedAllowance allowance(QueueConsumer consumer) {
+        if (consumer.allowance == null) {
+            if (allowances == null) {
+                allowances = new IdentityHashMap<>(1);
+            }
+            consumer.allowance = allowances.computeIfAbsent(
+                    consumer.client(), client -> new UnackedAllowance(queue.memory().unackedPool(), this::resume));
+            consumer.allowance.consumers += consumer.hasEnded() ? 0 : 1;
+        }
+        return consumer.allowance;
+    }
+
+    private void resume() {
+        // Use a separate task: the caller may be in the middle of a settlement.
+        queue.loop().execute(() -> {
+            if (!queue.isRemoved()) {
+                consumers.all().forEach(consumers::offer);
+                dispatch.run();
+            }
+        });
+    }
+
+    int unackedAtLimit(Object client) {
+        UnackedAllowance allowance = allowances == null ? null : allowances.get(client);
+        return allowance != null && allowance.isExhausted() ? allowance.messages() : 0;
+    }
+
+    void onWritten(QueueConsumer consumer) {
+        consumer.unsent.releaseUpTo(consumer.writtenBytes());
+        updateInFlight(consumer);
+    }
+
+    void onSettled(QueueConsumer consumer, Message message) {
+        if (consumer.allowance != null) {
+            consumer.allowance.remove(message);
+            removeIfUnused(consumer);
+        }
+    }
+
+    /** Call once, after {@link QueueConsumer#end}. The protocol has its own holds for what it is still sending. */
+    void onEnded(QueueConsumer consumer) {
+        if (consumer.allowance != null) {
+            consumer.allowance.consumers--;
+            removeIfUnused(consumer);
+        }
+        consumer.unsent.releaseUpTo(Long.MAX_VALUE);
+        updateInFlight(consumer);
+    }
+
+    private void removeIfUnused(QueueConsumer consumer) {
+        if (consumer.allowance.consumers == 0 && consumer.allowance.messages() == 0) {
+            allowances.remove(consumer.client());
+        }
+    }
+}

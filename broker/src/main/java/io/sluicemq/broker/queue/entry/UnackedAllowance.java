@@ -1,0 +1,95 @@
+package io.sluicemq.broker.queue.entry;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.base.LoopOwned;
+
+/**
+ * The memory that one connection's unacknowledged messages from one queue use even after paging. Beyond a fixed
+ * minimum, it is reserved in blocks from a broker-wide {@link Pool}. Owned by the queue's loop.
+ */
+@LoopOwned
+public final class UnackedAllowance {
+
+    /** Covers the common prefetch of 1,000 paged-out messages. */
+    private static final long MIN_BYTES = 256 << 10;
+
+    private static final long BLOCK_BYTES = 64 << 10;
+
+    /** One loop's access to the broker-wide budget. */
+    public interface Pool {
+
+        /** Reserves {@code bytes} for an allowance that already has {@code reservedBytes}, if its share permits. */
+        boolean tryReserve(long reservedBytes, long bytes);
+
+        void release(long bytes);
+
+        /** While an allowance is waiting, the pool calls {@link UnackedAllowance#retry} after each release. */
+        void setWaiting(UnackedAllowance allowance, boolean waiting);
+    }
+
+    private final Pool pool;
+    private final Runnable onAvailable;
+    private long usedBytes;
+    private long reservedBytes;
+    private int messages;
+    private boolean exhausted;
+    /** The number of active consumers that refer to it. */
+    public int consumers;
+
+    /** @param onAvailable runs whenever the allowance is no longer exhausted */
+    public UnackedAllowance(Pool pool, Runnable onAvailable) {
+        this.pool = pool;
+        this.onAvailable = onAvailable;
+    }
+
+    public boolean isExhausted() {
+        return exhausted;
+    }
+
+    public int messages() {
+        return messages;
+    }
+
+    private static int entryBytes(Message message) {
+        return message.sizeBytes() < QueueEntry.MIN_PAGEABLE_BYTES ? message.sizeBytes() : Message.OVERHEAD_BYTES;
+    }
+
+    public void add(Message message) {
+        messages++;
+        usedBytes += entryBytes(message);
+        if (!exhausted && !ensureCapacity()) {
+            exhausted = true;
+            pool.setWaiting(this, true);
+            retry(); // another loop may have released a block before it saw this waiter
+        }
+    }
+
+    public void remove(Message message) {
+        messages--;
+        usedBytes -= entryBytes(message);
+        retry();
+        if (reservedBytes > 0 && usedBytes + 2 * BLOCK_BYTES <= MIN_BYTES + reservedBytes) {
+            reservedBytes -= BLOCK_BYTES;
+            pool.release(BLOCK_BYTES);
+        }
+    }
+
+    /** Ends the exhaustion if there is capacity now. */
+    public void retry() {
+        if (exhausted && ensureCapacity()) {
+            exhausted = false;
+            pool.setWaiting(this, false);
+            onAvailable.run();
+        }
+    }
+
+    private boolean ensureCapacity() {
+        while (usedBytes >= MIN_BYTES + reservedBytes) {
+            if (!pool.tryReserve(reservedBytes, BLOCK_BYTES)) {
+                return false;
+            }
+            reservedBytes += BLOCK_BYTES;
+        }
+        return true;
+    }
+}

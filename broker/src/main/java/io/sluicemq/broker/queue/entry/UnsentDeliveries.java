@@ -1,0 +1,43 @@
+package io.sluicemq.broker.queue.entry;
+
+import io.sluicemq.api.OutputHold;
+import io.sluicemq.base.LoopOwned;
+import java.util.ArrayDeque;
+
+/** The memory charges of one consumer's deliveries that have not reached its socket. Owned by the queue's loop. */
+@LoopOwned
+public final class UnsentDeliveries {
+
+    private record LargeDelivery(long endOffset, int bytes, OutputHold hold) {}
+
+    /** Null until the first large delivery. */
+    private ArrayDeque<LargeDelivery> large;
+
+    private long largeBytes;
+    private long chargedBytes;
+
+    /** Adds a large delivery that ends at the given offset in the bytes dispatched to the consumer. */
+    public void add(long endOffset, int bytes, OutputHold hold) {
+        if (large == null) {
+            large = new ArrayDeque<>(1);
+        }
+        large.add(new LargeDelivery(endOffset, bytes, hold));
+        largeBytes += bytes;
+    }
+
+    /** Releases the holds of the deliveries that end at or before the offset. */
+    public void releaseUpTo(long offset) {
+        while (largeBytes > 0 && large.peek().endOffset <= offset) {
+            LargeDelivery written = large.poll();
+            largeBytes -= written.bytes;
+            written.hold.release();
+        }
+    }
+
+    /** Returns the change, since the previous call, in the part of {@code unwrittenBytes} that has no hold. */
+    public long recharge(long unwrittenBytes) {
+        long before = chargedBytes;
+        chargedBytes = Math.max(0, unwrittenBytes - largeBytes);
+        return chargedBytes - before;
+    }
+}

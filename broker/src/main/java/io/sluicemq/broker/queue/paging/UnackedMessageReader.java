@@ -1,0 +1,60 @@
+package io.sluicemq.broker.queue.paging;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.OutputHold;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import java.io.IOException;
+import java.util.function.Consumer;
+
+/** Reads one paged-out unacknowledged message for a protocol that sends it again. The entry stays paged out. */
+@LoopOwned
+public final class UnackedMessageReader implements QueueJournal.MessageReadCallback {
+
+    private final QueueContext queue;
+    private final QueueEntry entry;
+    private final Loop caller;
+    private final Consumer<Message> callback;
+    private long location;
+    private Message message;
+
+    /** @param callback runs on {@code caller} with the message, or with null if it cannot be read */
+    public UnackedMessageReader(QueueContext queue, QueueEntry entry, Loop caller, Consumer<Message> callback) {
+        this.queue = queue;
+        this.entry = entry;
+        this.caller = caller;
+        this.callback = callback;
+    }
+
+    public void start() {
+        location = entry.position;
+        if (entry.hasRecord()) {
+            queue.journal().read(new long[] {PagedIndex.position(location)}, 1, entry.message.sizeBytes(), this);
+        } else {
+            onComplete(0, null); // the queue was deleted
+        }
+    }
+
+    @Override
+    public void onMessage(Message read) {
+        message = read;
+    }
+
+    @Override
+    public void onComplete(int messages, IOException failure) {
+        if (message == null && entry.position != location) {
+            start(); // moved by compaction
+            return;
+        }
+        // After a failure the caller requeues the message, and its page-in reports the error.
+        OutputHold hold = message == null ? OutputHold.NONE : queue.memory().holdOutput(null, message, false);
+        queue.loop().send(caller, () -> {
+            callback.accept(message);
+            caller.send(queue.loop(), hold::release);
+        });
+    }
+}

@@ -1,0 +1,48 @@
+package io.sluicemq.broker.session;
+
+import io.sluicemq.api.SessionListener;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LoopOwned;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Closes a connection that does not read its large deliveries while other clients wait for their memory. */
+@LoopOwned
+final class OutputStallDetector {
+
+    private static final Logger LOG = LoggerFactory.getLogger(OutputStallDetector.class);
+
+    private static final int TIMEOUT_SECONDS = 10;
+    /** More than heartbeats and a deliberate trickle produce. */
+    private static final long MIN_PROGRESS_BYTES = 256 << 10;
+
+    private static final String REASON = "the client read less than " + (MIN_PROGRESS_BYTES >> 10) + " KiB in "
+            + TIMEOUT_SECONDS + " s while other clients waited for the memory of its deliveries";
+
+    private final ServerSession session;
+    private final SessionListener listener;
+    private long sentBytes;
+    private long progressNanos;
+    private boolean stalled;
+
+    OutputStallDetector(ServerSession session, SessionListener listener) {
+        this.session = session;
+        this.listener = listener;
+    }
+
+    /** @param continued false to restart the timeout */
+    void check(boolean continued) {
+        long sent = listener.details().sentBytes();
+        long now = session.loop().nanoTime();
+        if (!continued || sent - sentBytes >= MIN_PROGRESS_BYTES) {
+            sentBytes = sent;
+            progressNanos = now;
+        } else if (!stalled && now - progressNanos >= TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS)) {
+            stalled = true;
+            session.context().counters.stalledConnectionsClosed++;
+            LogEvent.OUTPUT_STALLED.log(LOG, "Closing connection {}: {}", session.description(), REASON);
+            listener.onOutputStalled(REASON);
+        }
+    }
+}
