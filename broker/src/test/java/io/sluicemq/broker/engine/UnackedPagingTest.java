@@ -216,6 +216,99 @@ class UnackedPagingTest {
         assertThat(received).hasSameSizeAs(queues);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldDeliverTheBacklogToABatchingConsumerOnAFullDisk(boolean durable) {
+        publish(durable);
+        broker.disk.setCapacityBytes(0);
+        for (int i = 0; i < 32; i++) {
+            client.publishes(numbered("dead", i, true));
+        }
+        assertThat(broker.engine.context(1).journalBackpressure.isParking()).isTrue();
+        client.does(() -> client.client.addBufferedBytes(BUDGET));
+        long before = broker.messageBytes();
+
+        hold("q");
+
+        assertThat(received).isEqualTo(ALL);
+        assertThat(broker.messageBytes() - before).isLessThan(BUDGET / 8);
+    }
+
+    @Test
+    void shouldServeOtherConsumersWhileSocketsAreStalled() {
+        publish(true);
+        publish(true);
+        client.does(() -> client.client.addBufferedBytes(2 * BUDGET));
+        // More than 4 MiB in total. On low memory, each window takes one message.
+        int stalled = 300;
+        for (int i = 0; i < stalled; i++) {
+            bystander.consumes(new ConsumerSpec("q", "stalled", false, false, false, 0, false, 0, Map.of()));
+        }
+
+        hold("q");
+
+        assertThat(received).hasSize(2 * COUNT - stalled);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldReloadMessagesWithoutRequeueingOrPinningThem(boolean durable) {
+        TestConsumer consumer = hold("q");
+        publish(durable);
+
+        List<byte[]> bodies = new ArrayList<>();
+        for (Delivery each : consumer.deliveries) {
+            client.does(() -> each.reloadMessage(client.loop, message -> bodies.add(message.body())));
+        }
+
+        ALL.forEach(number -> assertThat(bodies.get(number)).isEqualTo(numbered("q", number, durable).body()));
+        assertThat(consumer.deliveries).hasSize(COUNT).allMatch(each -> each.deliveryCount() == 0);
+        client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)).result();
+        assertThat(broker.messageBytes()).isEqualTo((long) COUNT * Message.OVERHEAD_BYTES);
+    }
+
+    @Test
+    void shouldJournalDeadLettersBeforeDeletingTheirQueue() {
+        publish(true);
+        TestConsumer consumer = hold("q");
+        broker.pauseDisk();
+        client.settlesAll(consumer.deliveries, Outcome.REJECTED);
+        RecordingCallback<Long> deleted = client.asks(reply -> client.client.deleteQueue("q", false, false, reply));
+        for (int i = 0; i < 10; i++) {
+            broker.stepWriter();
+        }
+        assertThat(deleted.done).isFalse();
+
+        broker.resumeDisk();
+        deleted.result();
+        broker = broker.crashAndReopen();
+        client = broker.connect(1);
+        assertDrains("dead", ALL);
+    }
+
+    @Test
+    void shouldStopOnlyTheConsumerWithTooManyUnacknowledgedMessages() {
+        int count = 6000;
+        TestConsumer first = hold("q");
+        for (int i = 0; i < count; i++) {
+            client.publishes(TestBroker.message("", "q", "0", true, 0, Message.NO_TTL));
+        }
+        int limit = first.deliveries.size();
+        assertThat(limit).isBetween(2000, 3000);
+        assertThat(client.lowCalls + bystander.lowCalls).isZero();
+
+        TestClient firstClient = client;
+        client = bystander;
+        TestConsumer second = hold("q");
+        assertThat(second.deliveries).hasSizeBetween(1000, limit - 1);
+
+        firstClient.<Void>asks(first.port::cancel).result();
+        firstClient.settlesAll(first.deliveries, Outcome.ACCEPTED).result();
+        assertThat(second.deliveries).as("resumed by another consumer's acknowledgements").hasSize(limit);
+        client.settlesAll(List.copyOf(second.deliveries), Outcome.ACCEPTED).result();
+        assertThat(second.deliveries).hasSize(count - limit);
+    }
+
     private WeakReference<byte[]> publishExpiring(String queue, String text) {
         Message message = TestBroker.message("", queue, text, 0, 60_000);
         client.publishes(message);

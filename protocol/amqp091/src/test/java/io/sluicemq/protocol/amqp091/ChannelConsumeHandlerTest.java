@@ -545,7 +545,7 @@ class ChannelConsumeHandlerTest {
     }
 
     @Test
-    void shouldRequeueFromTheFirstPagedOutMessageOnRecover() {
+    void shouldResendPagedOutMessagesInOrderOnRecover() {
         StubBrokerSession.FakeConsumer consumer = consume("c");
         RecordingDelivery first = consumer.deliver("1");
         RecordingDelivery second = consumer.deliver("2");
@@ -558,8 +558,12 @@ class ChannelConsumeHandlerTest {
 
         peer.expect(1, MethodId.BASIC_RECOVER_OK);
         assertThat(peer.delivery(1)).isEqualTo("c:4:1");
-        assertThat(first.released).isTrue();
-        assertThat(broker.settled).containsExactly(second, third).allMatch(each -> each.outcome == Outcome.REQUEUED);
+        peer.expectNothing();
+        broker.loop().execute(second.completeRead);
+        peer.send(RawFrames.heartbeat());
+        assertThat(peer.delivery(1)).isEqualTo("c:5:2");
+        assertThat(peer.delivery(1)).isEqualTo("c:6:3");
+        assertThat(List.of(first, second, third)).allMatch(each -> each.released && each.outcome == null);
     }
 
     // ---- get

@@ -1,0 +1,101 @@
+package io.sluicemq.broker.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Message;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Consumers that stall on large messages neither exhaust memory nor starve others. */
+class UnsentMessageBudgetTest {
+
+    private static final long BUDGET = 1 << 20;
+    /** Two fit into the half of the budget that unsent messages may use. */
+    private static final String LARGE = "x".repeat(200 << 10);
+
+    private static final List<String> QUEUES = List.of("a", "b", "c", "d", "e", "f", "g", "h");
+
+    private JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(BUDGET));
+    private TestClient client = broker.connect(1);
+
+    UnsentMessageBudgetTest() {
+        for (String queue : QUEUES) {
+            client.declaresDurable(queue, Map.of());
+            client.binds("amq.fanout", queue);
+        }
+    }
+
+    private void publishLarge() {
+        client.publishes(TestBroker.message("amq.fanout", "", LARGE, true, 0, Message.NO_TTL));
+    }
+
+    private void pageOutEverything() {
+        broker = broker.stopAndReopen();
+        client = broker.connect(1);
+    }
+
+    private TestConsumer stalled(String queue, boolean presettled) {
+        TestClient connection = broker.connect(0);
+        connection.mayBeClosed = true;
+        return connection.consumes(new ConsumerSpec(queue, "tag", presettled, false, false, 1, false, 0, Map.of()));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldDelayLargeReadsAndCloseStalledConnections(boolean presettled) {
+        publishLarge();
+        client.declaresDurable("small", Map.of());
+        client.publishes(JournaledTestBroker.persistent("small", "m"));
+        pageOutEverything();
+
+        List<TestConsumer> all = QUEUES.stream().map(queue -> stalled(queue, presettled)).toList();
+        assertThat(all).filteredOn(each -> !each.deliveries.isEmpty()).isEqualTo(all.subList(0, 2));
+        assertThat(broker.messageBytes()).isBetween(2L * LARGE.length(), BUDGET / 2);
+        assertThat(client.gets("small")).isNotNull();
+
+        broker.advanceMillis(9_000);
+        assertThat(all).allMatch(each -> each.client.closedFor == null);
+        broker.advanceMillis(3_000);
+        assertThat(all).filteredOn(each -> each.client.closedFor != null).isEqualTo(all.subList(0, 2));
+
+        all.getFirst().client.closes();
+        assertThat(all.get(2).deliveries).hasSize(1);
+    }
+
+    @Test
+    void shouldCountASharedMessageOnceAndCloseNobodyWithoutContention() {
+        List<TestConsumer> all = QUEUES.stream().map(queue -> stalled(queue, true)).toList();
+        publishLarge();
+        broker.advanceMillis(15_000);
+
+        assertThat(all).allMatch(each -> each.deliveries.size() == 1 && each.client.closedFor == null);
+        assertThat(broker.messageBytes()).isEqualTo(all.getFirst().deliveries.getFirst().windowBytes());
+        all.forEach(each -> each.client.closes());
+        assertThat(broker.messageBytes()).isZero();
+    }
+
+    @Test
+    void shouldNotReadAheadForConsumersAtTheirPrefetchLimit() {
+        publishLarge();
+        publishLarge();
+        pageOutEverything();
+
+        for (String queue : QUEUES) {
+            TestConsumer consumer = stalled(queue, false);
+            Delivery delivery = consumer.deliveries.getFirst();
+            consumer.client.does(() -> {
+                delivery.releaseMessage();
+                consumer.port.written(delivery.windowBytes());
+            });
+            assertThat(broker.queue(queue).residentMessages()).isZero();
+        }
+        assertThat(broker.messageBytes()).isLessThan(BUDGET);
+    }
+}
