@@ -24,7 +24,9 @@ public sealed class Message {
     /** The {@link #ttlMillis} of a message without its own time-to-live. */
     public static final long NO_TTL = -1;
 
-    private final MessageFormat format;
+    /** Null only in a {@link #placeholder}. */
+    private final @Nullable MessageFormat format;
+    
     private final String exchange;
     private final String routingKey;
     private final List<String> extraKeys;
@@ -79,7 +81,7 @@ public sealed class Message {
     }
 
     private Message(
-            MessageFormat format,
+            @Nullable MessageFormat format,
             String exchange,
             String routingKey,
             List<String> extraKeys,
@@ -155,7 +157,7 @@ public sealed class Message {
     }
 
     public MessageFormat format() {
-        return format;
+        return Objects.requireNonNull(format);
     }
 
     public String exchange() {
@@ -214,6 +216,11 @@ public sealed class Message {
                 .charge(charge);
     }
 
+    /** Like {@link #withoutContent}, for a recovered message whose record has not been read. It has no format. */
+    public static Message placeholder(int priority, int headerBytes, int bodyBytes) {
+        return new PagedOutMessage(priority, headerBytes, bodyBytes);
+    }
+
     public boolean durable() {
         return durable;
     }
@@ -261,7 +268,7 @@ public sealed class Message {
     }
 
     public Map<String, @Nullable Object> headers() {
-        return format.headers(this);
+        return format().headers(this);
     }
 
     /** Returns the memory used by the message when it is in one queue. */
@@ -276,6 +283,12 @@ public sealed class Message {
 
         private final int headerBytes;
         private final int bodyBytes;
+
+        PagedOutMessage(int priority, int headerBytes, int bodyBytes) {
+            super(null, "", "", List.of(), EMPTY, EMPTY, true, priority, NO_TTL, null, List.of());
+            this.headerBytes = headerBytes;
+            this.bodyBytes = bodyBytes;
+        }
 
         PagedOutMessage(Message original) {
             super(original.format(), "", "", List.of(), EMPTY, EMPTY, original.durable(), original.priority(),

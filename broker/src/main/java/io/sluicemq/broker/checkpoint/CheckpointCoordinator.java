@@ -5,6 +5,7 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
@@ -258,7 +259,13 @@ public final class CheckpointCoordinator {
         if (chunk != null) {
             chunks.add(chunk.flip());
         }
+        host.streamMarks().records().forEach(mark -> chunks.add(linkChunk(mark)));
         return chunks;
+    }
+
+    private static ByteBuffer linkChunk(LinkRecord record) {
+        byte[] bytes = record.encode();
+        return chunk(1 + bytes.length).put(CheckpointChunkType.LINK).put(bytes).flip();
     }
 
     private static ByteBuffer chunk(int bytes) {
@@ -304,6 +311,9 @@ public final class CheckpointCoordinator {
                         break;
                     }
                     snapshot = queue.snapshot();
+                    if (snapshot != null && queue.hasLinks()) {
+                        queue.links().snapshot(transfers -> chunks.add(linkChunk(transfers)));
+                    }
                     continue;
                 }
                 buffer.clear();

@@ -1,10 +1,12 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.link.InDoubtMessages;
+import io.sluicemq.api.link.LinkBroker;
+import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.Quota;
@@ -20,35 +22,43 @@ import io.sluicemq.broker.checkpoint.CheckpointCoordinator;
 import io.sluicemq.broker.checkpoint.CompactionHandler;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.config.VirtualHostQuotas;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.link.InDoubtQuery;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.vhost.MulticastAccountRecovery;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.store.JournalState;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /** Assembles the broker from virtual hosts and event loops. Callable from any loop; loops own all mutable state. */
-public final class BrokerEngine implements Broker {
+public final class BrokerEngine implements LinkBroker {
 
     private final LoopContext[] contexts;
     private final SessionRegistry[] sessions;
     private final Map<String, VirtualHost> hosts = new LinkedHashMap<>();
 
     private final Quota topologyMemory = new Quota();
+    private final String brokerId;
     private CheckpointCoordinator checkpoints;
 
     /** Creates an in-memory broker. Each loop's position in the list must equal its {@link Loop#index}. */
@@ -64,6 +74,7 @@ public final class BrokerEngine implements Broker {
             BrokerConfig config, List<? extends Loop> loops, RecoveredBrokerState store,
             Consumer<JournalState> stateListener) {
         MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), loops.get(0));
+        this.brokerId = brokerId(store == null ? UUID.randomUUID() : store.journal().id());
         this.contexts = new LoopContext[loops.size()];
         this.sessions = new SessionRegistry[loops.size()];
         CreditRegistry[] credits = new CreditRegistry[loops.size()];
@@ -121,6 +132,7 @@ public final class BrokerEngine implements Broker {
         }
         Map<VirtualHost, List<QueueProxy>> queues = new LinkedHashMap<>();
         hosts.forEach((name, host) -> queues.put(host, host.topology().restore(store.recovery().of(name), accounts)));
+        hosts.forEach((name, host) -> store.recovery().marks(name).forEach(host.streamMarks()::restore));
         CompactionHandler compaction = new CompactionHandler(contexts);
         checkpoints = new CheckpointCoordinator(contexts, hosts.values(), store.journal(), compaction);
         store.journal().start(compaction);
@@ -171,6 +183,27 @@ public final class BrokerEngine implements Broker {
     /** The estimated bytes of all queue, exchange and binding definitions. Initially unlimited; thread-safe. */
     public Quota topologyMemory() {
         return topologyMemory;
+    }
+
+    /** The journal's ID masks its checksums and must not reach clients, so the broker's ID is a hash of it. */
+    private static String brokerId(UUID journalId) {
+        UUID hash = UUID.nameUUIDFromBytes(journalId.toString().getBytes(StandardCharsets.UTF_8));
+        return HexFormat.of().toHexDigits(hash.getLeastSignificantBits() ^ hash.getMostSignificantBits());
+    }
+
+    @Override
+    public String brokerId() {
+        return brokerId;
+    }
+
+    @Override
+    public LinkOperations links(BrokerSession session) {
+        return ((ServerSession) session).links(brokerId);
+    }
+
+    @Override
+    public void inDoubt(Loop loop, Predicate<InDoubtMessages> release, Callback<List<InDoubtMessages>> callback) {
+        new InDoubtQuery(List.of(contexts), release, new CrossLoopCallback<>(loop, callback)).start();
     }
 
     /** Returns the admin interface of this broker. */

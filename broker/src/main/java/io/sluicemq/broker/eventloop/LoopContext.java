@@ -1,5 +1,6 @@
 package io.sluicemq.broker.eventloop;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -69,6 +70,21 @@ public final class LoopContext {
     /** Returns null for an in-memory broker. */
     public BrokerJournal journal() {
         return journal;
+    }
+
+    /** Runs {@code task} when this loop's changes so far are durable; immediately if there is no journal. */
+    public void whenDurable(Runnable task) {
+        if (journal == null) {
+            task.run();
+            return;
+        }
+        // The journal releases the initial count.
+        journal.awaitAll(new Completion(loop) {
+            @Override
+            protected void complete(BrokerError error) {
+                task.run();
+            }
+        });
     }
 
     public void onJournalCapacity() {

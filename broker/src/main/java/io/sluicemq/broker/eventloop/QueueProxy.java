@@ -7,8 +7,11 @@ import io.sluicemq.api.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
+import io.sluicemq.broker.queue.enqueue.PromisedMessage;
+import java.util.List;
 
 /**
  * An immutable handle through which any loop reaches a queue: by a task, or directly on the queue's own loop.
@@ -38,8 +41,13 @@ public record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
 
     private void enqueueLocally(
             Message message, long position, int share, boolean reserved, Completion completion, Producer producer) {
-        BrokerError error =
-                queue.enqueue(message, queue.isJournaled() ? position : BrokerJournal.NONE, share, reserved, producer);
+        long own = queue.isJournaled() ? position : BrokerJournal.NONE;
+        BrokerError error = null;
+        if (completion instanceof StreamCompletion link && link.isPromised()) {
+            queue.enqueuePromised(List.of(new PromisedMessage(message, own, share)), reserved);
+        } else {
+            error = queue.enqueue(message, own, share, reserved, producer);
+        }
         home.memory.holders().onEnqueued(queue);
         if (completion != null) {
             if (error == null) {

@@ -11,6 +11,7 @@ import io.sluicemq.store.JournalClient;
 import io.sluicemq.store.JournalListener;
 import io.sluicemq.store.JournalReadCallback;
 import io.sluicemq.store.JournalState;
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -50,6 +51,12 @@ public final class BrokerJournal implements JournalListener {
 
     private record PendingRead(long[] positions, int count, JournalReadCallback batch) {}
 
+    private record EncodedRecord(int type, ByteBuffer payload) {
+        EncodedRecord(int type, byte[] payload) {
+            this(type, ByteBuffer.wrap(payload));
+        }
+    }
+
     private record EncodedNames(MessageFormat format, String exchange, String routingKey, byte[] encoded) {}
 
     private final Journal journal;
@@ -61,8 +68,8 @@ public final class BrokerJournal implements JournalListener {
     private final QueueUpdateRecord updates = new QueueUpdateRecord();
     private final Runnable flush = this::scheduledFlush;
     private List<Runnable> beforeFlush = new ArrayList<>();
-    /** Encoded topology changes waiting for capacity. */
-    private final ArrayDeque<byte[]> pending = new ArrayDeque<>();
+    /** Topology changes and link records waiting for capacity. */
+    private final ArrayDeque<EncodedRecord> pending = new ArrayDeque<>();
     private final ArrayDeque<Completion> barriers = new ArrayDeque<>();
     /** Reads over the in-flight limit. The completion of an earlier read starts them. */
     private final ArrayDeque<PendingRead> pendingReads = new ArrayDeque<>();
@@ -91,12 +98,17 @@ public final class BrokerJournal implements JournalListener {
      * @return the position, or {@link #NONE} if there is no capacity, in which case {@link Listener#onCapacity} follows
      */
     public long append(Message message, long[] queueIds) {
-        return append(JournalRecordType.MESSAGE, message, queueIds);
+        return append(message, queueIds, null);
+    }
+
+    /** Appends a message together with its sequence in a link's stream, which may be null. */
+    public long append(Message message, long[] queueIds, StreamSequence sequence) {
+        return append(JournalRecordType.MESSAGE, message, queueIds, sequence);
     }
 
     /** Appends a message that takes effect only when a commit record references it. */
     public long appendBody(Message message, long[] queueIds) {
-        return append(JournalRecordType.BODY, message, queueIds);
+        return append(JournalRecordType.BODY, message, queueIds, null);
     }
 
     /**
@@ -118,7 +130,7 @@ public final class BrokerJournal implements JournalListener {
         }
         // Preserve the message's age; expiry is not computed from this record.
         long published = message.publishedMillis() == 0 ? loop.currentTimeMillis() : message.publishedMillis();
-        return append(JournalRecordType.PAGED, message, encodedNames, length, queueIds, published);
+        return append(JournalRecordType.PAGED, message, encodedNames, length, queueIds, published, null);
     }
 
     /** Releases a paged-out or uncommitted record immediately, which is safe because recovery ignores it. */
@@ -128,14 +140,16 @@ public final class BrokerJournal implements JournalListener {
         }
     }
 
-    private long append(int type, Message message, long[] queueIds) {
+    private long append(int type, Message message, long[] queueIds, StreamSequence sequence) {
         byte[] encodedNames = names(message);
-        int length = MessageRecord.length(message, encodedNames, queueIds.length);
-        return append(type, message, encodedNames, length, queueIds, loop.currentTimeMillis());
+        int length = MessageRecord.length(message, encodedNames, queueIds.length)
+                + (sequence == null ? 0 : StreamSequence.BYTES);
+        return append(type, message, encodedNames, length, queueIds, loop.currentTimeMillis(), sequence);
     }
 
     private long append(
-            int type, Message message, byte[] encodedNames, int length, long[] queueIds, long publishedMillis) {
+            int type, Message message, byte[] encodedNames, int length, long[] queueIds, long publishedMillis,
+            StreamSequence sequence) {
         int queues = queueIds.length;
         long position = client.claim(length);
         if (position == JournalClient.NO_CAPACITY) {
@@ -144,7 +158,7 @@ public final class BrokerJournal implements JournalListener {
         boolean complete = false;
         try {
             MessageRecord.encode(
-                    client.payload(), message, encodedNames, queueIds, queues, publishedMillis);
+                    client.payload(), message, encodedNames, queueIds, queues, publishedMillis, sequence);
             complete = true;
         } finally {
             if (complete) {
@@ -389,7 +403,15 @@ public final class BrokerJournal implements JournalListener {
 
     /** Appends a topology change, buffering it if there is no capacity. */
     public void append(TopologyRecord record) {
-        byte[] next = record.encode();
+        append(new EncodedRecord(JournalRecordType.TOPOLOGY, record.encode()));
+    }
+
+    /** Appends a link record, buffering it if there is no capacity. */
+    public void append(LinkRecord record) {
+        append(new EncodedRecord(JournalRecordType.LINK, record.encode()));
+    }
+
+    private void append(EncodedRecord next) {
         if (!pending.isEmpty() || !write(next)) {
             pending.add(next);
         }
@@ -397,16 +419,16 @@ public final class BrokerJournal implements JournalListener {
 
     /** Appends a topology change, or returns false, in which case {@link Listener#onCapacity} follows. */
     public boolean tryAppend(TopologyRecord record) {
-        return pending.isEmpty() && write(record.encode());
+        return pending.isEmpty() && write(new EncodedRecord(JournalRecordType.TOPOLOGY, record.encode()));
     }
 
-    private boolean write(byte[] topologyRecord) {
-        long position = client.claimReserved(topologyRecord.length);
+    private boolean write(EncodedRecord record) {
+        long position = client.claimReserved(record.payload.remaining());
         if (position == JournalClient.NO_CAPACITY) {
             return false;
         }
-        client.payload().put(topologyRecord);
-        client.commit(JournalRecordType.TOPOLOGY);
+        client.payload().put(record.payload);
+        client.commit(record.type);
         checkEnd(position);
         return true;
     }
@@ -458,7 +480,7 @@ public final class BrokerJournal implements JournalListener {
     public void read(long[] positions, int count, JournalReadCallback batch) {
         JournalReadCallback watched = new JournalReadCallback() {
             @Override
-            public void onRecord(long position, int type, java.nio.ByteBuffer payload) {
+            public void onRecord(long position, int type, ByteBuffer payload) {
                 batch.onRecord(position, type, payload);
             }
 

@@ -23,6 +23,7 @@ public final class JournalRecordFormatter {
                 case JournalRecordType.COMMIT -> "commit, " + commit(payload);
                 case JournalRecordType.QUEUE_UPDATE -> "queue update, " + updates(payload);
                 case JournalRecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));
+                case JournalRecordType.LINK -> link(LinkRecord.decode(payload));
                 default -> "unknown";
             };
         } catch (MalformedRecordException e) {
@@ -141,5 +142,14 @@ public final class JournalRecordFormatter {
 
     private static String arguments(Map<String, Object> arguments) {
         return arguments.isEmpty() ? "" : " with " + String.join(", ", arguments.keySet());
+    }
+
+    private static String link(LinkRecord record) {
+        return switch (record) {
+            case LinkRecord.Transfers each -> "link '" + each.link() + "', queue " + each.queueId() + ": "
+                    + each.changes().size() + " messages numbered or released, last number " + each.lastNumber();
+            case LinkRecord.Mark each -> "link stream '" + each.stream() + "' opened, id " + each.streamId();
+            case LinkRecord.MarkForgotten each -> "link stream " + each.streamId() + " closed";
+        };
     }
 }

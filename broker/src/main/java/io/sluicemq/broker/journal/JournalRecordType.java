@@ -16,5 +16,8 @@ public final class JournalRecordType {
     /** A paged-out {@link MessageRecord}, ignored by recovery. */
     public static final int PAGED = 6;
 
+    /** A {@link LinkRecord}. */
+    public static final int LINK = 7;
+
     private JournalRecordType() {}
 }

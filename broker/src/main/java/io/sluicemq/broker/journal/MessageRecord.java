@@ -22,6 +22,8 @@ import java.util.function.Function;
  *  +- - - - - - - - - - - - -+- - - -+- - - - - - -+- - - - - -+-------------------+- - - - +- - - +
  *
  *  flags      1: has extraKeys; 2: has deaths; 4: transient; 8: the header names a group; 16: has notBeforeMillis
+ *             32: streamId (i64) and number (i64) precede the names; 64: a path follows the deaths
+ *  path       count(varint) node(text)*
  *  ttlMillis  -1: none
  *  names      format(text) exchange(text) routingKey(text)
  *  extraKeys  count(varint) text*
@@ -50,6 +52,8 @@ public final class MessageRecord {
     private static final int TRANSIENT = 4;
     private static final int GROUPED = 8;
     private static final int DELAYED = 16;
+    private static final int SEQUENCED = 32;
+    private static final int FORWARDED = 64;
 
     private static final int CLAIMED = 1;
     private static final int EXPIRATION = 2;
@@ -84,6 +88,9 @@ public final class MessageRecord {
         }
         if (!message.deaths().isEmpty()) {
             length += deathsBytes(message.deaths());
+        }
+        if (!message.path().isEmpty()) {
+            length += textsBytes(message.path());
         }
         return Math.addExact(length, Math.addExact(message.header().length, message.body().length));
     }
@@ -121,13 +128,27 @@ public final class MessageRecord {
      */
     public static void encode(
             ByteBuffer target, Message message, byte[] names, long[] queueIds, int queues, long publishedMillis) {
+        encode(target, message, names, queueIds, queues, publishedMillis, null);
+    }
+
+    /** A sequence that is not null adds {@link StreamSequence#BYTES} to the {@link #length}. */
+    static void encode(
+            ByteBuffer target,
+            Message message,
+            byte[] names,
+            long[] queueIds,
+            int queues,
+            long publishedMillis,
+            StreamSequence sequence) {
         if (queues > MAX_QUEUES || message.priority() < 0 || message.priority() > MAX_PRIORITY) {
             throw new IllegalArgumentException(
                     "cannot encode a message with " + queues + " queues and priority " + message.priority());
         }
         boolean extraKeys = !message.extraKeys().isEmpty();
         boolean deaths = !message.deaths().isEmpty();
-        target.put((byte) ((extraKeys ? EXTRA_KEYS : 0) | (deaths ? DEATHS : 0) | (message.durable() ? 0 : TRANSIENT)
+        target.put((byte) ((extraKeys ? EXTRA_KEYS : 0) | (deaths ? DEATHS : 0)
+        | (sequence == null ? 0 : SEQUENCED)
+        | (message.path().isEmpty() ? 0 : FORWARDED) | (message.durable() ? 0 : TRANSIENT)
                 | (message.group() == null ? 0 : GROUPED)
                 | (message.notBeforeMillis() == 0 ? 0 : DELAYED)));
         target.put((byte) message.priority());
@@ -141,12 +162,19 @@ public final class MessageRecord {
         if (message.notBeforeMillis() != 0) {
             NumberCodec.putLong(target, message.notBeforeMillis());
         }
+        if (sequence != null) {
+            NumberCodec.putLong(target, sequence.streamId());
+            NumberCodec.putLong(target, sequence.number());
+        }
         target.put(names);
         if (extraKeys) {
             putTexts(target, message.extraKeys());
         }
         if (deaths) {
             putDeaths(target, message.deaths());
+        }
+        if (!message.path().isEmpty()) {
+            putTexts(target, message.path());
         }
         NumberCodec.putInt(target, message.header().length);
         target.put(message.header());
@@ -237,7 +265,24 @@ public final class MessageRecord {
         return (p.get(p.position()) & DELAYED) != 0;
     }
 
+    /** The stream and number under which the message arrived from another broker, or null. */
+    public static StreamSequence sequence(ByteBuffer p) {
+        if (!isSequenced(p)) {
+            return null;
+        }
+        int at = p.position() + (int) sequenceAt(p);
+        return new StreamSequence(NumberCodec.longAt(p, at), NumberCodec.longAt(p, at + Long.BYTES));
+    }
+
+    private static boolean isSequenced(ByteBuffer p) {
+        return (p.get(p.position()) & SEQUENCED) != 0;
+    }
+
     private static long namesAt(ByteBuffer p) {
+        return sequenceAt(p) + (isSequenced(p) ? StreamSequence.BYTES : 0);
+    }
+
+    private static long sequenceAt(ByteBuffer p) {
         return QUEUES_AT + (long) Long.BYTES * queueCount(p) + (isDelayed(p) ? Long.BYTES : 0);
     }
 
@@ -270,6 +315,9 @@ public final class MessageRecord {
             }
             if ((flags & DEATHS) != 0) {
                 readDeaths(p);
+            }
+            if ((flags & FORWARDED) != 0) {
+                skipTexts(p);
             }
             int bytes = NumberCodec.readInt(p);
             if (bytes < 0 || bytes > p.remaining()) {
@@ -307,7 +355,7 @@ public final class MessageRecord {
     private static Message read(ByteBuffer p, Function<String, MessageFormat> formats) throws MalformedRecordException {
         check(p);
         int flags = p.get(p.position());
-        if ((flags & ~(EXTRA_KEYS | DEATHS | TRANSIENT | GROUPED | DELAYED)) != 0) {
+        if ((flags & ~(EXTRA_KEYS | DEATHS | TRANSIENT | GROUPED | DELAYED | SEQUENCED | FORWARDED)) != 0) {
             throw new MalformedRecordException("unknown message record flags " + (flags & 0xFF));
         }
         int bodyBytes = bodyBytes(p);
@@ -325,6 +373,7 @@ public final class MessageRecord {
         String routingKey = NumberCodec.readText(p);
         List<String> extraKeys = (flags & EXTRA_KEYS) == 0 ? List.of() : readTexts(p);
         List<DeadLetterEvent> deaths = (flags & DEATHS) == 0 ? List.of() : readDeaths(p);
+        List<String> path = (flags & FORWARDED) == 0 ? List.of() : readTexts(p);
         byte[] header = NumberCodec.readBytes(p, NumberCodec.readInt(p));
         if (p.remaining() != bodyBytes) {
             throw new MalformedRecordException(
@@ -338,6 +387,9 @@ public final class MessageRecord {
             message.group(format.group(message));
         }
         message.notBefore(notBeforeMillis);
+        if (!path.isEmpty()) {
+            return message.forwarded(path, deaths).published(publishedMillis);
+        }
         if (deaths.isEmpty()) {
             return message.published(publishedMillis);
         }

@@ -45,6 +45,7 @@ import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
 import io.sluicemq.broker.queue.index.UnackedMessages;
+import io.sluicemq.broker.queue.link.QueueLinks;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.PageOutBudget;
 import io.sluicemq.broker.queue.paging.PagedEntryMapper;
@@ -119,6 +120,9 @@ public final class Queue implements QueueContext {
     private final UndeliverableHereIndex undeliverable;
     private final MessageGroups groups;
     private final ScheduledDeliveryHandler scheduled;
+
+    /** Null until a link to another broker uses the queue. */
+    private QueueLinks links;
 
     /** @param owner the connection that has exclusive use of the queue or whose close deletes it; may be null */
     public Queue(
@@ -277,6 +281,9 @@ public final class Queue implements QueueContext {
         scheduled.restore(messages.scheduled());
         effects.addScheduled(scheduled.size());
         effects.addCounts(0, ready.size(), 0);
+        if (messages.transfers() != null) {
+            links().restore(messages.transfers(), pager);
+        }
     }
 
     /** Applies new address limits, also to existing messages and blocked producers. */
@@ -552,11 +559,11 @@ public final class Queue implements QueueContext {
         if (removed) {
             return new BrokerError.NotFound(Kind.QUEUE, name, virtualHost);
         }
-        boolean shared = consumers.hasNonBrowsing() || options.singleActiveConsumer();
-        if (!consumer.browses() && (consumers.hasExclusive() || consumer.spec().exclusive() && shared)) {
+        boolean shared = consumers.hasLocal() || options.singleActiveConsumer();
+        if (consumer.isLocal() && (consumers.hasExclusive() || consumer.spec().exclusive() && shared)) {
             return new BrokerError.ExclusiveUse(name, virtualHost);
         }
-        hadConsumers |= !consumer.browses();
+        hadConsumers |= consumer.isLocal();
         if (!consumer.browses()) {
             consumer.queuePaused(paused);
         }
@@ -583,12 +590,15 @@ public final class Queue implements QueueContext {
         end(consumer);
         effects.addCounts(-1, 0, 0);
         boolean delete = slowConsumers.onConsumerRemoved(consumer);
-        if (!consumers.hasNonBrowsing()) {
+        if (!consumers.hasLocal()) {
             throttle.release();
         }
-        if (delete || !consumers.hasNonBrowsing() && !consumer.browses() && options.autoDelete() && hadConsumers) {
+        if (delete || !consumers.hasLocal() && consumer.isLocal() && options.autoDelete() && hadConsumers) {
             removeNow();
             return;
+        }
+        if (links != null) {
+            links.rescan();
         }
         markUsed();
         dispatcher.dispatch();
@@ -623,6 +633,9 @@ public final class Queue implements QueueContext {
      */
     public void drain(QueueConsumer consumer, Runnable callback) {
         loop.assertCurrent();
+        if (links != null && consumer.isLocal()) {
+            links.demand().onDrain();
+        }
         dispatcher.drain(consumer, callback);
     }
 
@@ -701,6 +714,9 @@ public final class Queue implements QueueContext {
         if (paused && !receiver.isAdmin()) {
             ifEmpty.run();
             return;
+        }
+        if (links != null && !receiver.isAdmin()) {
+            links.demand().onGet();
         }
         dispatcher.get(receiver, ifEmpty);
     }
@@ -788,6 +804,9 @@ public final class Queue implements QueueContext {
             ConsumerTarget sink = consumer.sink();
             loop.send(consumer.clientLoop(), () -> sink.onCancelled("queue '" + name + "' was deleted"));
         }
+        if (links != null) {
+            links.onRemoved();
+        }
     }
 
     @Override
@@ -814,6 +833,34 @@ public final class Queue implements QueueContext {
     /** See {@link JournaledMessages#completeDeadLetter}. */
     public long completeDeadLetter(long position) {
         return journaled.completeDeadLetter(position);
+    }
+
+    // ---- links to other brokers
+
+    public boolean hasLinks() {
+        return links != null;
+    }
+
+    public QueueLinks links() {
+        loop.assertCurrent();
+        if (links == null) {
+            links = new QueueLinks(this, durable, ready, consumers, dispatcher, this::cancel);
+        }
+        return links;
+    }
+
+    @Override
+    public void onDemandChanged() {
+        if (links != null) {
+            links.demand().onChanged();
+        }
+    }
+
+    @Override
+    public void onDispatched(QueueEntry entry) {
+        if (links != null) {
+            links.demand().onDispatched(entry);
+        }
     }
 
     // ---- checkpoints and compaction

@@ -6,6 +6,7 @@ package io.sluicemq.broker.recovery;
  *  topology       = 3 (u8) { length (i32) topology record }   one virtual host; may span several chunks
  *  moves          = 4 (u8) { from (i64) to (i64) }            records recently copied by compaction
  *  highest queue  = 5 (u8) id (i64)                           upper bound of all queue ids used
+ *  link           = 8 (u8) link record                        a high-water mark, or numbered messages of a queue
  * </pre>
  */
 public final class CheckpointChunkType {
@@ -13,6 +14,7 @@ public final class CheckpointChunkType {
     public static final byte TOPOLOGY = 3;
     public static final byte MOVES = 4;
     public static final byte HIGHEST_QUEUE = 5;
+    public static final byte LINK = 8;
 
     private CheckpointChunkType() {}
 }

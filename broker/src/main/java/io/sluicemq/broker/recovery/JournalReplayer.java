@@ -5,9 +5,11 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.JournalRecordType;
+import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
+import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.options.QueueOptions;
@@ -21,6 +23,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import org.agrona.collections.Long2LongHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,6 +44,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private final QueueUpdateVisitor updates = new QueueUpdateVisitor();
     /** Header sizes, by position, of message bodies that no commit has referenced yet. */
     private final Long2LongHashMap bodyHeaders = new Long2LongHashMap(MISSING);
+    private final Map<Long, LinkRecord.Mark> marks = new TreeMap<>();
     private long highestQueueId;
     /** The checkpoint's position, or 0 if there is none. */
     private long checkpoint;
@@ -73,6 +77,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                         moves.put(chunk.getLong(), chunk.getLong());
                     }
                 }
+                case CheckpointChunkType.LINK -> link(LinkRecord.decode(chunk));
                 case CheckpointChunkType.HIGHEST_QUEUE -> highestQueueId = Math.max(highestQueueId, chunk.getLong());
                 default -> throw new MalformedRecordException("unknown checkpoint chunk type");
             }
@@ -91,6 +96,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 case JournalRecordType.PAGED -> paged(payload);
                 case JournalRecordType.COMMIT -> CommitRecord.read(payload, updates);
                 case JournalRecordType.QUEUE_UPDATE -> QueueUpdateRecord.read(payload, updates);
+                case JournalRecordType.LINK -> link(LinkRecord.decode(payload));
                 case JournalRecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));
                 default -> throw new MalformedRecordException("unknown record type " + type);
             }
@@ -119,6 +125,10 @@ public final class JournalReplayer implements JournalReplayVisitor {
 
     private void message(long position, ByteBuffer payload) throws MalformedRecordException {
         MessageRecord.check(payload);
+        StreamSequence sequence = MessageRecord.sequence(payload);
+        if (sequence != null) {
+            marks.computeIfPresent(sequence.streamId(), (id, mark) -> mark.raisedTo(sequence.number()));
+        }
         int count = MessageRecord.queueCount(payload);
         int share = BrokerJournal.share(payload.remaining(), count);
         int headerBytes = MessageRecord.headerBytes(payload);
@@ -187,6 +197,27 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 queue.messages().onDeliveryFailed(position, count);
             }
         }
+    }
+
+    private void link(LinkRecord record) {
+        switch (record) {
+            case LinkRecord.Transfers transfers -> {
+                RecoveredQueue queue = queues.get(transfers.queueId());
+                if (queue != null) {
+                    queue.messages().onTransfers(transfers);
+                }
+            }
+            case LinkRecord.Mark mark -> {
+                highestQueueId = Math.max(highestQueueId, mark.streamId()); // streams and queues share their IDs
+                marks.putIfAbsent(mark.streamId(), mark);
+            }
+            case LinkRecord.MarkForgotten forgotten -> marks.remove(forgotten.streamId());
+        }
+    }
+
+    /** Returns the high-water marks of a virtual host's inbound streams, oldest stream first. */
+    public List<LinkRecord.Mark> marks(String virtualHost) {
+        return marks.values().stream().filter(mark -> mark.host().equals(virtualHost)).toList();
     }
 
     private RecoveredVirtualHost host(String name) {

@@ -14,6 +14,8 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.StreamCompletion;
+import io.sluicemq.broker.journal.StreamSequence;
 import java.util.Set;
 
 /**
@@ -63,7 +65,7 @@ final class PublishHandler {
     }
 
     /** @param credit the producer's credit, which does not cover this message, or null */
-    private void publish(
+    void publish(
             Message message, RoutingResult route, CapacityAccount exchange, Completion completion, Producer producer,
             CreditReservation credit) {
         Object key = producer == null ? this : producer;
@@ -111,7 +113,8 @@ final class PublishHandler {
 
     /** Returns the position, or {@link BrokerJournal#NONE} if the journal is full. The confirm waits for the sync. */
     private long append(Message message, RoutingResult route, Completion completion) {
-        long position = context.journal().append(message, route.journaledIds());
+        StreamSequence sequence = completion instanceof StreamCompletion link ? link.sequence() : null;
+        long position = context.journal().append(message, route.journaledIds(), sequence);
         if (position != BrokerJournal.NONE && completion != null) {
             completion.addPending();
             context.journal().await(position, completion);
@@ -145,6 +148,9 @@ final class PublishHandler {
     private void enqueue(
             Message message, RoutingResult route, boolean[] reserved, long position, int share, Completion completion,
             Producer producer) {
+        if (completion instanceof StreamCompletion link) {
+            link.onStored(route.size());
+        }
         // Set the timestamp only now, so that time spent blocked does not count against consumers.
         message.published(context.loop.currentTimeMillis());
         QueueProxy[] targets = route.targets();

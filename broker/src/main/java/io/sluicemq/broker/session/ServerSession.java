@@ -3,7 +3,6 @@ package io.sluicemq.broker.session;
 import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.ConsumerHandle;
@@ -19,17 +18,21 @@ import io.sluicemq.api.SessionListener;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ConnectionView;
+import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.broker.address.SessionAddressOperations;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.credit.CreditReservation;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.link.LinkSession;
+import io.sluicemq.broker.link.SessionLinkOperations;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.memory.UnsentMessageBudget;
 import io.sluicemq.broker.metrics.ProtocolCounters;
@@ -53,7 +56,7 @@ import java.util.Set;
 /** The broker's side of one client connection to a virtual host. Owned by the connection's loop. */
 @LoopOwned
 public final class ServerSession
-        implements BrokerSession, QueueOwner, CreditReservation.Owner, LocalTransaction.Owner,
+        implements LinkSession, QueueOwner, CreditReservation.Owner, LocalTransaction.Owner,
         SlowConsumerReporter.DescribedSession, UnsentMessageBudget.Receiver {
 
     /** Marks the listener of an admin session. */
@@ -85,6 +88,9 @@ public final class ServerSession
     private int openChannels;
     private long bufferedBytes;
     private long unwrittenReplyBytes;
+
+    /** Null unless the connection is a link to another broker. */
+    private SessionLinkOperations links;
 
     ServerSession(SessionSpec spec, VirtualHost host, SessionRegistry registry) {
         this.spec = spec;
@@ -211,11 +217,15 @@ public final class ServerSession
                     "access to vhost '" + host.name() + "' refused for user '" + spec.user().name() + "'");
             return null;
         }
+        if (links != null) {
+            links.accessChanged();
+        }
         return consumers.isEmpty() ? null : List.copyOf(consumers);
     }
 
     /** Returns null if the user may read the queue or the session is closed. */
-    BrokerError.AccessRefused checkRead(String queue) {
+    @Override
+    public BrokerError.AccessRefused checkRead(String queue) {
         return closed ? null : authorizer.read(queue);
     }
 
@@ -759,6 +769,33 @@ public final class ServerSession
                 () -> response.done(target.context.loop, target.replyAddresses.containsKey(name)));
     }
 
+    // ---- links to other brokers
+
+    public LinkOperations links(String brokerId) {
+        if (links == null) {
+            links = new SessionLinkOperations(this, brokerId);
+        }
+        return links;
+    }
+
+    @Override
+    public void publishRouted(
+            Message message,
+            RoutingResult route,
+            CapacityAccount multicast,
+            Completion completion,
+            Producer producer,
+            boolean onCredit) {
+        context.counters.published++;
+        context.notifyParticipant(CompletionParticipant.Command.PUBLISH, completion);
+        producer.onRouted(route.size());
+        if (onCredit) {
+            publisher.publish(message, route, multicast, completion, producer);
+        } else {
+            publisher.publish(message, route, multicast, completion, producer, null);
+        }
+    }
+
     // ---- closing
 
     @Override
@@ -780,6 +817,9 @@ public final class ServerSession
         closed = true;
         alarm.close();
         registry.sessions.remove(this);
+        if (links != null) {
+            links.close();
+        }
         recordConnection(-1, BrokerEvent.Kind.CONNECTION_CLOSED, " disconnected");
         addBufferedBytes(-bufferedBytes);
         abortBlockedPublishes();
@@ -855,6 +895,7 @@ public final class ServerSession
         return spec.user();
     }
 
+    @Override
     public String user() {
         return spec.user().name();
     }

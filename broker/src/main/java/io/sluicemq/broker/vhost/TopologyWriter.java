@@ -461,6 +461,7 @@ public final class TopologyWriter {
         }
         home.counters.queues++;
         proxy.run(home.loop, proxy::open);
+        host.topologyListeners().forEach(listener -> listener.onQueueAdded(proxy));
         host.slowConsumerSettings().added(proxy);
         if (owned) {
             home.loop.send(session.context().loop, () -> session.addOwnedQueue(proxy));

@@ -32,6 +32,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -51,6 +52,8 @@ public final class VirtualHost implements RoutingView {
     private final ResourceQuotas usage = new ResourceQuotas();
     private final PerNameCounter queuesByUser;
     private final ClientIdRegistry clientIds = new ClientIdRegistry();
+    private final StreamMarkRegistry streamMarks = new StreamMarkRegistry(this);
+    private final Set<TopologyListener> topologyListeners = new LinkedHashSet<>();
     private final LoopContext home;
     private final VirtualHostQueueServices[] effects;
     private final LoopContext[] contexts;
@@ -122,6 +125,15 @@ public final class VirtualHost implements RoutingView {
         return queuesByUser;
     }
 
+    public StreamMarkRegistry streamMarks() {
+        return streamMarks;
+    }
+
+    /** Returns the mutable set of listeners. Call on the topology's loop. */
+    public Set<TopologyListener> topologyListeners() {
+        return topologyListeners;
+    }
+
     // ---- client IDs
 
     /** May fail with {@link BrokerError.IdentityInUse}. */
@@ -178,6 +190,7 @@ public final class VirtualHost implements RoutingView {
 
     /** Makes credit reservations follow the new routing table. Call on the topology's loop. */
     void routesChanged() {
+        topologyListeners.forEach(TopologyListener::onRoutesChanged);
         if (creditReservations.sum() > 0 && !routeUpdateScheduled) {
             routeUpdateScheduled = true;
             home.loop.atIterationEnd(() -> {

@@ -10,6 +10,7 @@ import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.deadletter.DeadLetterPublisher;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
@@ -298,6 +299,16 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
                     context.journal().delivered(queue.id(), upTo);
                 }
             });
+        }
+
+        @Override
+        public void recordTransfers(LinkRecord.Transfers transfers) {
+            context.journal().append(transfers);
+        }
+
+        @Override
+        public void whenDurable(Runnable task) {
+            context.whenDurable(task);
         }
 
         @Override

@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.checkpoint;
 
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.IndexBlockCodec;
@@ -34,6 +35,7 @@ public final class RecoveredMessages {
     private final LongHashSet possibleDuplicates = new LongHashSet();
     private Map<Long, Integer> failed = new HashMap<>();
     private long deliveredUpTo = QueueEntry.NOT_JOURNALED;
+    private RecoveredTransfers transfers;
     private Map<Long, MessageCapacityCharge> charges = Map.of();
 
     public RecoveredMessages(QueueOptions options) {
@@ -75,6 +77,9 @@ public final class RecoveredMessages {
 
     public void onRemoved(long position) {
         removed.add(position);
+        if (transfers != null) {
+            transfers.onRemoved(position);
+        }
     }
 
     public void onDelivered(long upTo) {
@@ -146,6 +151,9 @@ public final class RecoveredMessages {
 
     /** Applies removals and moves and drops duplicates. {@code moves} is negative for an unmoved record. */
     public void finish(LongUnaryOperator moves, boolean anyMoves, RecordRetainer out) {
+        if (transfers != null) {
+            finishTransfers(moves);
+        }
         LongHashSet duplicates = new LongHashSet();
         possibleDuplicates.forEachLong(position -> duplicates.add(finalPosition(position, moves)));
         Map<Long, Integer> stillFailed = new HashMap<>();
@@ -291,5 +299,31 @@ public final class RecoveredMessages {
             count += index == null ? 0 : index.size();
         }
         return count;
+    }
+
+    public void onTransfers(LinkRecord.Transfers record) {
+        if (transfers == null) {
+            transfers = new RecoveredTransfers();
+        }
+        transfers.apply(record);
+    }
+
+    /** Returns null if no link has numbered a message. */
+    public RecoveredTransfers transfers() {
+        return transfers;
+    }
+
+    private void finishTransfers(LongUnaryOperator moves) {
+        transfers.finish(position -> finalPosition(position, moves));
+        // A scheduled message that a link has sent was already due.
+        List<ScheduledMessage> unsent = new ArrayList<>();
+        for (ScheduledMessage each : scheduled) {
+            if (transfers.at(finalPosition(each.location, moves)) == null) {
+                unsent.add(each);
+            } else {
+                add(each.level, each.location, each.share, each.headerBytes, each.bodyBytes, each.expiresAtMillis);
+            }
+        }
+        scheduled = unsent;
     }
 }

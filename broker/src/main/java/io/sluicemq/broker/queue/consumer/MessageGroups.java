@@ -73,7 +73,7 @@ public final class MessageGroups {
         for (QueueConsumer each : consumers.all()) {
             if (each.groups < chosen.groups
                     && !each.browses()
-                    && each.spec().priority() == consumer.spec().priority()
+                    && each.rank() == consumer.rank()
                     && each.canTake()
                     && consumers.isEligible(each)
                     && each.matches(entry)) {

@@ -14,10 +14,10 @@ import java.util.List;
 public final class QueueConsumers {
 
     private static final class PriorityRotation {
-        final int priority;
+        final long priority;
         final ArrayDeque<QueueConsumer> available = new ArrayDeque<>();
 
-        PriorityRotation(int priority) {
+        PriorityRotation(long priority) {
             this.priority = priority;
         }
     }
@@ -30,6 +30,7 @@ public final class QueueConsumers {
     private int roundRobinStart;
     private int filtering;
     private int browsing;
+    private int local;
     private int sharing;
     private int noLocal;
 
@@ -51,6 +52,18 @@ public final class QueueConsumers {
 
     public boolean hasNonBrowsing() {
         return all.size() > browsing;
+    }
+
+    public boolean hasLocal() {
+        return local > 0;
+    }
+
+    /** Turns an unfiltered link into a filtering consumer. */
+    public void startScanning(QueueConsumer link) {
+        link.linkScans = true;
+        filtering++;
+        link.cursor().reset();
+        offer(link);
     }
 
     public boolean hasUnfiltered() {
@@ -79,7 +92,7 @@ public final class QueueConsumers {
 
     /** Returns false for a standby consumer of a single-active-consumer queue. */
     public boolean isEligible(QueueConsumer consumer) {
-        return !singleActive || consumer == active || consumer.browses();
+        return !singleActive || consumer == active || !consumer.isLocal();
     }
 
     public boolean hasSharedCredit() {
@@ -93,6 +106,7 @@ public final class QueueConsumers {
 
     public void add(QueueConsumer consumer) {
         all.add(consumer);
+        local += consumer.isLocal() ? 1 : 0;
         if (consumer.filters()) {
             filtering++;
         }
@@ -105,7 +119,7 @@ public final class QueueConsumers {
         if (consumer.spec().sharedCredit()) {
             sharing++;
         }
-        if (singleActive && active == null && !consumer.browses()) {
+        if (singleActive && active == null && consumer.isLocal()) {
             active = consumer;
         }
         offer(consumer);
@@ -117,6 +131,7 @@ public final class QueueConsumers {
             return false;
         }
         all.remove(index);
+        local -= consumer.isLocal() ? 1 : 0;
         if (index < roundRobinStart) {
             roundRobinStart--;
         }
@@ -133,13 +148,13 @@ public final class QueueConsumers {
             sharing--;
         }
         if (consumer.inRotation) {
-            rotation(consumer.spec().priority()).available.remove(consumer);
+            rotation(consumer.rank()).available.remove(consumer);
             consumer.inRotation = false;
         }
         if (consumer == active) {
             active = null;
             for (QueueConsumer next : all) {
-                if (!next.browses() && (active == null || next.spec().priority() > active.spec().priority())) {
+                if (next.isLocal() && (active == null || next.spec().priority() > active.spec().priority())) {
                     active = next;
                 }
             }
@@ -155,7 +170,7 @@ public final class QueueConsumers {
         consumer.mayMatch = true;
         if (!consumer.inRotation && consumer.canTake() && isEligible(consumer)) {
             consumer.inRotation = true;
-            rotation(consumer.spec().priority()).available.addLast(consumer);
+            rotation(consumer.rank()).available.addLast(consumer);
         }
     }
 
@@ -264,7 +279,7 @@ public final class QueueConsumers {
         return null;
     }
 
-    private PriorityRotation rotation(int priority) {
+    private PriorityRotation rotation(long priority) {
         int at = 0;
         while (at < rotations.size() && rotations.get(at).priority > priority) {
             at++;

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue.context;
 
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.QueueEntryOwner;
 
 /** The queue as its parts see it: its state and the broker's services, but none of its other parts. */
@@ -27,4 +28,10 @@ public interface QueueContext extends QueueEntryOwner {
     QueueMemoryAccounting memory();
 
     QueueMetricsRecorder metrics();
+
+    /** Tells the links to other brokers, if any, that the ready messages or the consumers' capacity may have changed. */
+    void onDemandChanged();
+
+    /** Tells the links to other brokers, if any, that an entry was assigned to its consumer. */
+    void onDispatched(QueueEntry entry);
 }

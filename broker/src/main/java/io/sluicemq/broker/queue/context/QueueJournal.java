@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.context;
 
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Message;
+import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import java.io.IOException;
 
@@ -54,4 +55,9 @@ public interface QueueJournal {
         /** Reports how many messages were read; {@code failure} is why the next was not, or null. */
         void onComplete(int messages, IOException failure);
     }
+
+    void recordTransfers(LinkRecord.Transfers transfers);
+
+    /** Runs {@code task} when everything recorded so far is durable. May be called without a journal. */
+    void whenDurable(Runnable task);
 }

@@ -85,6 +85,7 @@ public final class Dispatcher {
 
     /** Delivers until there are no ready messages or no consumers with capacity. */
     public void dispatch() {
+        queue.onDemandChanged();
         if (dispatching) {
             // Re-entered by a consumer on this loop; the outer call continues.
             dispatchAgain = true;
@@ -145,6 +146,10 @@ public final class Dispatcher {
             }
             // A filtering consumer rejoins the rotation after the next enqueue or read.
             consumer.mayMatch &= !filters || consumer.isScanPending();
+            return true;
+        }
+        if (consumer.linkRule != null && !filters && !consumer.matches(entry)) {
+            consumers.startScanning(consumer);
             return true;
         }
         if (consumer.browses()) {
@@ -254,6 +259,7 @@ public final class Dispatcher {
             awaitAck(entry);
         }
         expiry.onRemoved(entry);
+        queue.onDispatched(entry);
         rates.countOut();
         queue.metrics().onDelivered(entry.redelivered);
     }
@@ -346,7 +352,7 @@ public final class Dispatcher {
     }
 
     /** Delivers an entry that was extracted from the paged index. */
-    void deliverPaged(QueueEntry entry, QueueConsumer consumer) {
+    public void deliverPaged(QueueEntry entry, QueueConsumer consumer) {
         pending.onRemoved(entry);
         assign(entry, consumer);
         entry.deliver(loop);

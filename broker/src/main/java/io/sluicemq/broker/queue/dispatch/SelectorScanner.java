@@ -251,7 +251,7 @@ final class SelectorScanner {
     }
 
     private static boolean isOutranked(QueueConsumer consumer, QueueConsumer receiver) {
-        return receiver != null && !consumer.browses() && consumer.spec().priority() <= receiver.spec().priority();
+        return receiver != null && !consumer.browses() && consumer.rank() <= receiver.rank();
     }
 
     /** Starts a read for the longest-waiting consumer; returns true if a consumer should rescan at once instead. */

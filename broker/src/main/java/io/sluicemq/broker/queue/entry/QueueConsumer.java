@@ -6,6 +6,7 @@ import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.base.Loop;
+import java.util.function.Predicate;
 
 /**
  * The queue-side state of a consumer, owned by the queue's loop. It can take a message while it is not paused, has
@@ -61,6 +62,12 @@ public final class QueueConsumer {
     public final UnsentDeliveries unsent = new UnsentDeliveries();
     /** Null until its first unacknowledged delivery, and without paging. */
     public UnackedAllowance allowance;
+
+    /** Selects the messages that a link to another broker may take; null for any other consumer. */
+    public Predicate<QueueEntry> linkRule;
+
+    /** Whether the link rule has excluded a message. Until then the link takes the head of the queue. */
+    public boolean linkScans;
 
     /** @param client the identity of its connection */
     public QueueConsumer(ConsumerSpec spec, ConsumerTarget sink, Loop clientLoop, Object client) {
@@ -122,7 +129,7 @@ public final class QueueConsumer {
 
     /** Returns whether it scans for messages instead of taking the head of the queue. */
     public boolean filters() {
-        return spec.noLocal() || refusals > 0 || spec.filter() != null || spec.browseOnly();
+        return spec.noLocal() || refusals > 0 || linkScans || spec.filter() != null || spec.browseOnly();
     }
 
     /** Returns the selector's {@link MessageFilter#cost}, or 0 without a selector. */
@@ -136,7 +143,8 @@ public final class QueueConsumer {
         return (!spec.noLocal() || message.publisher() != client)
                 && (spec.filter() == null || filterCost(entry) <= MessageFilter.MAX_COST
                         && spec.filter().matches(message))
-                && !entry.isRefusedBy(this);
+                && !entry.isRefusedBy(this)
+                && (linkRule == null || linkRule.test(entry));
     }
 
     /** Returns whether its scan continues after a read or in a later loop iteration. */
@@ -286,5 +294,32 @@ public final class QueueConsumer {
 
     public boolean isAtLimit() {
         return delivered >= limit;
+    }
+
+    /** Returns whether it consumes on this broker, being neither a browser nor a link. */
+    public boolean isLocal() {
+        return linkRule == null && !browses();
+    }
+
+    /** Returns how many messages it could take now. The window limits a consumer that has unlimited credit. */
+    public long freeCredit(int bytesEach) {
+        if (!hasDemand() || !isWindowOpen()) {
+            return 0;
+        }
+        if (spec.sharedCredit()) {
+            return creditRequested ? 0 : 1; // only the client's loop knows the shared pool
+        }
+        long free = Math.min(credit, limit - delivered);
+        return free < UNLIMITED ? free : Math.ceilDiv(windowBytes, bytesEach);
+    }
+
+    /** Excludes a delivery that will not be passed to the client from the limit. */
+    public void onWithheld() {
+        delivered--;
+    }
+
+    /** Returns the dispatch priority; a link ranks below every priority that a client can request. */
+    public long rank() {
+        return linkRule == null ? spec.priority() : Long.MIN_VALUE;
     }
 }

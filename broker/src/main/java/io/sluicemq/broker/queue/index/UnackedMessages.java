@@ -97,6 +97,9 @@ public final class UnackedMessages {
         if (isPageable(entry)) {
             pageableBytes += entry.message.sizeBytes();
         }
+        if (!entry.message.hasContent()) {
+            pagedOutBytes += entry.message.sizeBytes() - Message.OVERHEAD_BYTES;
+        }
         if (unexamined == null) {
             unexamined = entry;
         }

@@ -578,7 +578,11 @@ public final class QueuePager implements PagedMessageExpiry {
                 return;
             }
             read.charge(charges.take(PagedIndex.position(location)));
-            queue.memory().retain(read);
+            if (read.hasContent()) {
+                queue.memory().retain(read);
+            } else {
+                queue.memory().addIndexBytes(Message.OVERHEAD_BYTES);
+            }
             dequeue.correctSize(read, sizeBytes(headerBytes, bodyBytes));
             entry = mapper.toEntry(read, sequence, location, share, expiresAtMillis);
         }

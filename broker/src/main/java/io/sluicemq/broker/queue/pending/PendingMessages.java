@@ -75,6 +75,7 @@ public final class PendingMessages {
             expiring++;
         }
         queue.metrics().addCounts(0, 1, 0);
+        queue.onDemandChanged();
     }
 
     public void onRemoved(QueueEntry entry) {
@@ -91,6 +92,7 @@ public final class PendingMessages {
             expiring--;
         }
         queue.metrics().addCounts(0, -1, 0);
+        queue.onDemandChanged();
         if (ready.size() == 0 && account.hasWaiters()) {
             // Blocked producers resume when consumers have nothing left to take.
             account.gate().scheduleGrants();
@@ -100,5 +102,6 @@ public final class PendingMessages {
     public void onPurged() {
         bodyBytes = 0;
         expiring = 0;
+        queue.onDemandChanged();
     }
 }

@@ -268,8 +268,8 @@ public final class SlowConsumerDetector {
         LagMeasurement lag = measure(consumer, true);
         boolean idle = isIdle(consumer) || consumer.isStopped();
         boolean eligible =
-                progress.started && !progress.idle && !idle && progress.wasBusy() && !consumer.browses()
-                        && consumers.isEligible(consumer) && !dequeue.isDeadLetterBacklogFull();
+                progress.started && !progress.idle && !idle && progress.wasBusy() && consumer.isLocal()
+                && consumers.isEligible(consumer) && !dequeue.isDeadLetterBacklogFull();
         List<String> exceeded = eligible ? exceeded(consumer, lag) : List.of();
         boolean wasIdle = progress.idle || idle;
         progress.startPeriod(idle);

@@ -1,0 +1,21 @@
+package io.sluicemq.broker.journal;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.base.Loop;
+
+/** The completion of a publish that arrived over a link, through which the publish path serves its stream. */
+public abstract class StreamCompletion extends Completion {
+
+    protected StreamCompletion(Loop loop) {
+        super(loop);
+    }
+
+    /** Returns the sequence to store in the message's record, or null. */
+    public abstract StreamSequence sequence();
+
+    /** Returns whether the target queue has promised capacity under its length limit. Called on the queue's loop. */
+    public abstract boolean isPromised();
+
+    /** The message was admitted and, if durable, appended. It is about to be passed to this number of queues. */
+    public abstract void onStored(int queues);
+}

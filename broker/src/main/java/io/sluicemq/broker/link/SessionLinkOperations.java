@@ -1,0 +1,115 @@
+package io.sluicemq.broker.link;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.link.InboundStream;
+import io.sluicemq.api.link.LinkConsumerHandle;
+import io.sluicemq.api.link.LinkConsumerSpec;
+import io.sluicemq.api.link.LinkConsumerTarget;
+import io.sluicemq.api.link.LinkOperations;
+import io.sluicemq.api.link.QueueWatchSpec;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.agrona.collections.LongHashSet;
+
+/** Opens one session's watches, link consumers and inbound streams, and closes them with the session. */
+@LoopOwned
+public final class SessionLinkOperations implements LinkOperations {
+
+    /** Names are stored in journal records. */
+    private static final int MAX_NAME_LENGTH = 1024;
+
+    /** Something that ends with the session. */
+    interface Resource {
+        void close();
+
+        default void accessChanged() {}
+    }
+
+    record LinkedQueue(QueueProxy queue, String link) {}
+
+    final LinkSession session;
+    final Set<Resource> resources = new LinkedHashSet<>();
+
+    /** The messages that the peer refused. They outlive a consumer, because a refusal ends it. */
+    private final Map<LinkedQueue, LongHashSet> skipped = new HashMap<>();
+
+    private int pruneAt;
+
+    private final String nodeId;
+
+    public SessionLinkOperations(LinkSession session, String brokerId) {
+        this.session = session;
+        this.nodeId = brokerId + ":" + session.virtualHost();
+    }
+
+    @Override
+    public String nodeId() {
+        return nodeId;
+    }
+
+    @Override
+    public Watch watch(QueueWatchSpec spec, QueueListener listener) {
+        QueueWatch watch = new QueueWatch(this, spec, listener);
+        resources.add(watch);
+        watch.start();
+        return watch;
+    }
+
+    @Override
+    public void subscribe(LinkConsumerSpec spec, LinkConsumerTarget target, Callback<LinkConsumerHandle> callback) {
+        QueueProxy queue = session.host().table().queue(spec.queue());
+        BrokerError denied = session.checkRead(spec.queue());
+        if (denied != null) {
+            callback.onFailure(denied);
+        } else if (queue == null) {
+            callback.onFailure(session.host().noQueue(spec.queue()));
+        } else if (queue.queue().isLockedFor(session)) {
+            callback.onFailure(new BrokerError.Locked(spec.queue(), session.virtualHost()));
+        } else if (checkName(spec.link() + spec.peerNode(), callback)) {
+            LinkConsumerProxy proxy = new LinkConsumerProxy(this, queue, spec, target);
+            resources.add(proxy);
+            proxy.open(callback);
+        }
+    }
+
+    LongHashSet skipped(LinkedQueue key) {
+        if (skipped.size() > pruneAt) {
+            skipped.keySet().removeIf(each -> !each.queue.equals(session.host().table().queue(each.queue.queue().name())));
+            pruneAt = 2 * skipped.size();
+        }
+        return skipped.computeIfAbsent(key, absent -> new LongHashSet());
+    }
+
+    @Override
+    public void receive(String stream, String queue, Runnable onReplaced, Callback<InboundStream> callback) {
+        if (stream == null || checkName(stream, callback)) {
+            StreamReceiver receiver = new StreamReceiver(this, stream, queue, onReplaced);
+            resources.add(receiver);
+            receiver.open(callback);
+        }
+    }
+
+    private boolean checkName(String name, Callback<?> callback) {
+        if (name.length() > MAX_NAME_LENGTH) {
+            callback.onFailure(new BrokerError.LimitReached(
+                    "characters in a link stream name", session.user(), session.virtualHost(), MAX_NAME_LENGTH));
+            return false;
+        }
+        return true;
+    }
+
+    /** Cancels the link consumers whose user lost read permission. */
+    public void accessChanged() {
+        List.copyOf(resources).forEach(Resource::accessChanged);
+    }
+
+    public void close() {
+        List.copyOf(resources).forEach(Resource::close);
+    }
+}

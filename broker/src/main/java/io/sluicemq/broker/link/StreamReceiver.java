@@ -1,0 +1,336 @@
+package io.sluicemq.broker.link;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.Producer;
+import io.sluicemq.api.link.InboundStream;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.admission.credit.CreditReservation;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.journal.LinkRecord;
+import io.sluicemq.broker.journal.StreamCompletion;
+import io.sluicemq.broker.journal.StreamSequence;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.enqueue.PromisedMessage;
+import io.sluicemq.broker.vhost.StreamMarkRegistry;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Stores a link's messages strictly in order, so that one high-water mark describes all of them.
+ *
+ * <p>A message is submitted only after its predecessor was stored, which is normally immediate. Otherwise it waits here;
+ * the link's credit bounds these messages, and they count as message memory. A queue that rejects overflow promises
+ * capacity first, because its ordinary check follows the append, which has already raised the mark.
+ */
+@LoopOwned
+final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver, SessionLinkOperations.Resource {
+
+    private final SessionLinkOperations links;
+    private final LinkSession session;
+    private final VirtualHost host;
+    private final Loop loop;
+    private final String stream;
+    private final String queue;
+    private final Runnable onReplaced;
+    private final ArrayDeque<InboundMessage> waiting = new ArrayDeque<>(0);
+    private final List<Runnable> whenIdle = new ArrayList<>(0);
+
+    /** Null if the sender does not number its messages. */
+    private SnapshotRef<LinkRecord.Mark> mark;
+
+    private long initialMark;
+    private long lastNumber;
+
+    /** The message that was submitted and is not yet stored, or null. */
+    private InboundMessage admitting;
+
+    /** The incomplete messages, plus one while the stream opens. */
+    private int inFlight;
+
+    /** The error with which all further messages fail, or null. */
+    private BrokerError stopped;
+
+    private boolean closed;
+
+    StreamReceiver(SessionLinkOperations links, String stream, String queue, Runnable onReplaced) {
+        this.links = links;
+        this.session = links.session;
+        this.host = session.host();
+        this.loop = session.loop();
+        this.stream = stream;
+        this.queue = queue;
+        this.onReplaced = onReplaced;
+    }
+
+    void open(Callback<InboundStream> callback) {
+        if (stream == null) {
+            callback.onSuccess(this);
+            return;
+        }
+        inFlight++;
+        CrossLoopCallback<SnapshotRef<LinkRecord.Mark>> response = new CrossLoopCallback<>(loop, new Callback<>() {
+            @Override
+            public void onSuccess(SnapshotRef<LinkRecord.Mark> opened) {
+                if (stopped != null) {
+                    onFailure(stopped);
+                    return;
+                }
+                mark = opened;
+                initialMark = opened.get().highWaterMark();
+                lastNumber = initialMark;
+                onCompleted();
+                callback.onSuccess(StreamReceiver.this);
+            }
+
+            @Override
+            public void onFailure(BrokerError error) {
+                close();
+                onCompleted();
+                callback.onFailure(error);
+            }
+        });
+        loop.send(host.home().loop, () -> host.streamMarks().open(stream, session.user(), this, response));
+    }
+
+    @Override
+    public Loop loop() {
+        return loop;
+    }
+
+    @Override
+    public long highWaterMark() {
+        return initialMark;
+    }
+
+    @Override
+    public void publish(Message message, long number, Completion completion, Producer producer) {
+        completion.addPending();
+        inFlight++;
+        InboundMessage next = new InboundMessage(message, mark == null ? 0 : number, completion, producer);
+        next.refusal = stopped != null ? stopped : next.checkAndRoute();
+        boolean needsPromise =
+                next.refusal == null && queue != null && next.target().queue().options().rejectsOverflow();
+        if (next.refusal == null && !needsPromise && admitting == null && waiting.isEmpty()) {
+            next.submit(true);
+            return;
+        }
+        if (producer.credit() instanceof CreditReservation credit) {
+            credit.spendUnreserved();
+        }
+        waiting.add(next);
+        next.awaitsPromise = needsPromise;
+        session.context().memory.charge(message.sizeBytes());
+        if (needsPromise) {
+            next.requestPromise();
+        }
+        submitWaiting();
+    }
+
+    private void submitWaiting() {
+        while (admitting == null && !waiting.isEmpty() && !waiting.peek().awaitsPromise) {
+            InboundMessage next = waiting.poll();
+            next.submit(false);
+            session.context().memory.release(next.message.sizeBytes());
+        }
+    }
+
+    /** If a later message were stored, the mark would cover the refused one, and the sender would remove it. */
+    private void stopAfterRefusal(BrokerError error) {
+        if (stream != null && stopped == null) {
+            stopped = error;
+        }
+    }
+
+    @Override
+    public void handOver(Runnable then) {
+        boolean notify = !closed && mark != null;
+        stop("a newer connection of the link took over the stream", then);
+        if (notify) {
+            onReplaced.run();
+        }
+    }
+
+    @Override
+    public void close() {
+        close(false);
+    }
+
+    @Override
+    public void close(boolean forgetMark) {
+        if (!closed) {
+            closed = true;
+            links.resources.remove(this);
+            stop("the link was closed", () -> {
+                if (stream != null) {
+                    loop.send(host.home().loop, () -> host.streamMarks().close(stream, this, forgetMark));
+                }
+            });
+        }
+    }
+
+    private void stop(String reason, Runnable then) {
+        stopped = new BrokerError.Unavailable(reason);
+        if (inFlight == 0) {
+            then.run();
+            return;
+        }
+        whenIdle.add(then);
+        // Use a separate task: the caller may be a callback of the admission controller.
+        loop.execute(() -> {
+            if (admitting != null) {
+                session.admission().cancel(admitting.producer);
+            }
+        });
+    }
+
+    private void onCompleted() {
+        inFlight--;
+        while (inFlight == 0 && !whenIdle.isEmpty()) {
+            whenIdle.removeFirst().run();
+        }
+    }
+
+    private final class InboundMessage extends StreamCompletion {
+        private final Message message;
+        private final long number;
+        private final Completion completion;
+        private final Producer producer;
+        private RoutingResult route;
+        private BrokerError refusal;
+        private boolean awaitsPromise;
+        private boolean promised;
+        private boolean stored;
+        private boolean enqueued;
+
+        InboundMessage(Message message, long number, Completion completion, Producer producer) {
+            super(session.loop());
+            this.message = message;
+            this.number = number;
+            this.completion = completion;
+            this.producer = producer;
+        }
+
+        /** Returns the reason to refuse the message, or null. */
+        BrokerError checkAndRoute() {
+            if (number != 0 && number <= lastNumber) {
+                return new BrokerError.Unavailable("sequence number " + number + " is not above " + lastNumber);
+            }
+            lastNumber = Math.max(lastNumber, number);
+            return queue == null ? routeByExchange() : routeToQueue();
+        }
+
+        private BrokerError routeToQueue() {
+            BrokerError denied = session.checkPublishAccess("", queue);
+            QueueProxy found = host.table().queue(queue);
+            if (denied != null || found == null) {
+                return denied != null ? denied : host.noQueue(queue);
+            }
+            route = RoutingResult.of(found);
+            return null;
+        }
+
+        private BrokerError routeByExchange() {
+            int result = session.route(message);
+            route = session.lastRoute();
+            if (result >= 0) {
+                return null;
+            }
+            String exchange = message.exchange();
+            if (result == BrokerSession.MATCHING_LIMIT) {
+                return new BrokerError.InvalidArgument(
+                        BrokerError.Kind.EXCHANGE, exchange, host.name(), "message", BrokerSession.MATCHING_LIMIT_REASON);
+            }
+            return result == BrokerSession.NO_EXCHANGE
+                    ? host.noExchange(exchange)
+                    : new BrokerError.AccessRefused(session.user(), BrokerError.Kind.EXCHANGE, exchange, host.name(),
+                            "write access to exchange '" + exchange + "' refused for user '" + session.user() + "'");
+        }
+
+        QueueProxy target() {
+            return route.targets()[0];
+        }
+
+        void requestPromise() {
+            Queue target = target().queue();
+            loop.send(target.loop(), () -> {
+                BrokerError error = target.isRemoved() ? host.noQueue(queue) : target.promise(List.of(new PromisedMessage(message)));
+                target.loop().send(loop, () -> {
+                    awaitsPromise = false;
+                    promised = error == null;
+                    refusal = error;
+                    submitWaiting();
+                });
+            });
+        }
+
+        void submit(boolean onCredit) {
+            BrokerError error = stopped != null ? stopped : refusal;
+            if (error != null) {
+                fail(loop, error);
+                return;
+            }
+            admitting = this;
+            CapacityAccount multicast =
+                    queue == null ? host.multicastAccount(message.exchange(), message.routingKey()) : null;
+            RoutingResult matching = queue != null && route.isSelective() ? route.forMessage(message, "") : route;
+            session.publishRouted(message, matching, multicast, this, producer, onCredit);
+            seal();
+        }
+
+        @Override
+        public StreamSequence sequence() {
+            return number == 0 ? null : new StreamSequence(mark.get().streamId(), number);
+        }
+
+        @Override
+        public boolean isPromised() {
+            return promised;
+        }
+
+        @Override
+        public void onStored(int queues) {
+            stored = true;
+            enqueued = queues > 0;
+            if (number != 0) {
+                mark.publish(mark.get().raisedTo(number));
+            }
+            admitNext();
+        }
+
+        private void admitNext() {
+            if (admitting == this) {
+                admitting = null;
+                if (!waiting.isEmpty()) {
+                    loop.execute(StreamReceiver.this::submitWaiting);
+                }
+            }
+        }
+
+        @Override
+        protected void complete(BrokerError error) {
+            if (promised && !enqueued) {
+                target().run(loop, () -> target().queue().withdraw(List.of(new PromisedMessage(message))));
+            }
+            if (stored) {
+                // One subscriber's length limit may have rejected it; sending it again would duplicate it elsewhere.
+                completion.succeed(loop);
+            } else {
+                stopAfterRefusal(error);
+                admitNext();
+                completion.fail(loop, error);
+            }
+            onCompleted();
+        }
+    }
+}

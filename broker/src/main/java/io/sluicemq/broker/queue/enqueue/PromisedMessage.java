@@ -1,0 +1,34 @@
+package io.sluicemq.broker.queue.enqueue;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+
+/** A resident message for one queue that promises capacity outside a transaction. */
+public record PromisedMessage(Message message, long position, int recordShare) implements CommittedMessage {
+
+    /** Describes a message that is not yet journaled, to request or withdraw a promise. */
+    public PromisedMessage(Message message) {
+        this(message, QueueEntry.NOT_JOURNALED, 0);
+    }
+
+    @Override
+    public Metadata metadata() {
+        return Metadata.of(message);
+    }
+
+    @Override
+    public MessageCapacityCharge charge() {
+        return message.charge();
+    }
+
+    @Override
+    public long location(boolean journaledQueue) {
+        return position;
+    }
+
+    @Override
+    public int share(boolean journaledQueue) {
+        return recordShare;
+    }
+}

@@ -1,0 +1,278 @@
+package io.sluicemq.broker.queue.link;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.link.LinkConsumerSpec;
+import io.sluicemq.api.link.LinkConsumerTarget;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.journal.LinkRecord;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.agrona.collections.LongHashSet;
+
+/**
+ * The queue's side of a link consumer. It numbers the dispatched messages, journals the numbers once per iteration and
+ * passes the messages to the connection, in order, when the numbers are durable.
+ */
+@LoopOwned
+public final class LinkConsumer {
+
+    /**
+     * The connection's side.
+     *
+     * @param node this broker's node ID
+     * @param skipped the messages that the peer refused on this connection; accessed only on the queue's loop
+     */
+    public record Client(
+            Object connection,
+            Loop loop,
+            LinkConsumerTarget target,
+            String node,
+            LongHashSet skipped,
+            Runnable onClosed) {}
+
+    /** One iteration's deliveries and responses. */
+    private static final class OutputBatch {
+        final List<Runnable> items = new ArrayList<>();
+        boolean numbered;
+        boolean sendable;
+    }
+
+    private final QueueLinks links;
+    private final OutboundStream stream;
+    private final LinkConsumerSpec spec;
+    private final Client client;
+    private final Loop loop;
+    private final ForwardingRule rule;
+    private final QueueConsumer consumer;
+    private final Set<ForwardedDelivery> unsettled = new LinkedHashSet<>();
+    private final ArrayDeque<OutputBatch> output = new ArrayDeque<>(2);
+    private ConsumerHandle.PauseReason pause = ConsumerHandle.PauseReason.NONE;
+    private OutputBatch current;
+    private boolean sending;
+    private boolean resolved;
+    private boolean closed;
+
+    LinkConsumer(QueueLinks links, OutboundStream stream, LinkConsumerSpec spec, Client client) {
+        this.links = links;
+        this.stream = stream;
+        this.spec = spec;
+        this.client = client;
+        this.loop = links.queue.loop();
+        this.rule = new ForwardingRule(links, spec, client.node, client.skipped);
+        this.consumer = new QueueLoopTarget(this::onDispatched, this::revoke)
+                .newConsumer(links.queue, "link " + spec.link(), spec.filter(), client.connection);
+        consumer.linkRule = rule;
+        applyPause();
+    }
+
+    public QueueConsumer consumer() {
+        return consumer;
+    }
+
+    /** See {@link io.sluicemq.api.link.LinkConsumerHandle#resolve}; returns the error, or null. */
+    public BrokerError resolve(long mark) {
+        if (closed || resolved) {
+            return new BrokerError.Unavailable("the link consumer is already " + (closed ? "cancelled" : "resolved"));
+        }
+        String conflict = stream.resolve(spec.peerNode(), mark);
+        if (conflict != null) {
+            return new BrokerError.Unavailable(conflict);
+        }
+        resolved = true;
+        pause(pause);
+        return null;
+    }
+
+    public void pause(ConsumerHandle.PauseReason reason) {
+        pause = reason;
+        applyPause();
+        links.dispatcher.reoffer(consumer);
+    }
+
+    private void applyPause() {
+        consumer.pause(spec.numbered() && !resolved ? ConsumerHandle.PauseReason.REQUESTED : pause);
+    }
+
+    public void demand(List<String> via) {
+        rule.via = via;
+        links.rescan();
+    }
+
+    void rescan() {
+        if (rule.excludedByPath) {
+            rule.excludedByPath = false;
+            consumer.cursor().reset();
+            links.consumers.offer(consumer);
+        }
+    }
+
+    private void onDispatched(QueueEntry entry) {
+        long bytes = (long) entry.message.headerBytes() + entry.message.bodyBytes();
+        if (bytes > spec.maxMessageBytes()) {
+            withhold(entry, bytes);
+            return;
+        }
+        long number = spec.numbered() && entry.isJournaled() ? stream.number(entry) : 0;
+        ForwardedDelivery delivery =
+                new ForwardedDelivery(this, client.loop, entry, number, rule.nextPath(entry.message));
+        entry.releaseMessage();
+        unsettled.add(delivery);
+        afterDeliveries(() -> {
+            if (!closed) {
+                delivery.sent = true;
+                loop.send(client.loop, () -> client.target.deliver(delivery));
+            }
+        });
+        current.numbered |= number != 0;
+    }
+
+    /** Rejects a message without numbering it. It uses the window meanwhile, which bounds the work per iteration. */
+    private void withhold(QueueEntry entry, long bytes) {
+        consumer.onWithheld();
+        links.consumers.offer(consumer);
+        afterDeliveries(() -> {
+            Outcome outcome = refused(entry);
+            consumer.onWritten(entry.windowBytes());
+            entry.settle(outcome);
+            if (!closed) {
+                loop.send(client.loop, () -> client.target.onMessageTooLarge(bytes, outcome == Outcome.REJECTED));
+            }
+        });
+    }
+
+    /** Runs {@code task} after the messages dispatched so far were passed to the connection. */
+    public void afterDeliveries(Runnable task) {
+        if (current == null) {
+            current = new OutputBatch();
+            output.add(current);
+            loop.atIterationEnd(this::flush);
+        }
+        current.items.add(task);
+    }
+
+    private void flush() {
+        OutputBatch batch = current;
+        current = null;
+        stream.flush();
+        if (batch.numbered) {
+            // If a crash lost the number of a sent message, recovery would make the message ready again.
+            links.queue.journal().whenDurable(() -> send(batch));
+        } else {
+            send(batch);
+        }
+    }
+
+    private void send(OutputBatch batch) {
+        batch.sendable = true;
+        if (sending) {
+            return;
+        }
+        sending = true;
+        try {
+            while (!output.isEmpty() && output.peek().sendable) {
+                output.poll().items.forEach(Runnable::run);
+            }
+        } finally {
+            sending = false;
+        }
+    }
+
+    void onSettled(ForwardedDelivery delivery, Outcome outcome, Completion completion) {
+        if (unsettled.remove(delivery) && settleNumber(delivery, outcome)) {
+            if (outcome != Outcome.ACCEPTED) {
+                stream.flush();
+            }
+            delivery.entry.settle(queueOutcome(delivery.entry, outcome), completion);
+        } else if (completion != null) {
+            completion.succeed(loop);
+        }
+    }
+
+    /** Returns false if the message is now in doubt. */
+    private boolean settleNumber(ForwardedDelivery delivery, Outcome outcome) {
+        if (delivery.number() == 0 || outcome == Outcome.ACCEPTED) {
+            return true;
+        }
+        if (outcome == Outcome.REQUEUED) {
+            stream.addInDoubt(delivery.number(), delivery.entry);
+            return false;
+        }
+        stream.release(delivery.number());
+        return true;
+    }
+
+    private Outcome queueOutcome(QueueEntry entry, Outcome outcome) {
+        entry.redelivered |= outcome == Outcome.REQUEUED;
+        return switch (outcome) {
+            case ACCEPTED -> Outcome.ACCEPTED;
+            case RELEASED, RETURNED, REQUEUED -> Outcome.RELEASED;
+            case REJECTED, UNDELIVERABLE -> refused(entry);
+            case RELEASED_ELSEWHERE, RETURNED_ELSEWHERE, REQUEUED_ELSEWHERE -> skip(entry);
+        };
+    }
+
+    private Outcome refused(QueueEntry entry) {
+        return links.queue.options().deadLetters(DeadLetterEvent.Reason.REJECTED) ? Outcome.REJECTED : skip(entry);
+    }
+
+    private Outcome skip(QueueEntry entry) {
+        rule.skip(entry);
+        return Outcome.RELEASED;
+    }
+
+    void forEachNumbered(Consumer<LinkRecord.NumberedPosition> out) {
+        for (ForwardedDelivery delivery : unsettled) {
+            if (delivery.number() != 0) {
+                out.accept(new LinkRecord.NumberedPosition(delivery.number(), delivery.entry.position));
+            }
+        }
+    }
+
+    /** Cancels the consumer on the broker's initiative. */
+    void revoke(String reason) {
+        if (close()) {
+            loop.send(client.loop, () -> client.target.onCancelled(reason));
+        }
+    }
+
+    /** Cancels the consumer; returns false if it was already cancelled. */
+    public boolean close() {
+        if (closed) {
+            return false;
+        }
+        closed = true;
+        loop.send(client.loop, client.onClosed);
+        List<QueueEntry> requeued = new ArrayList<>();
+        for (ForwardedDelivery delivery : unsettled) {
+            if (settleNumber(delivery, delivery.sent ? Outcome.REQUEUED : Outcome.RELEASED)) {
+                delivery.entry.redelivered |= delivery.sent;
+                requeued.add(delivery.entry);
+            }
+        }
+        unsettled.clear();
+        stream.flush();
+        stream.consumer = null;
+        stream.removeIfIdle();
+        links.cancel.accept(consumer);
+        requeued.forEach(entry -> entry.settle(Outcome.RELEASED));
+        return true;
+    }
+
+    /** See {@link io.sluicemq.api.link.LinkConsumerHandle#finish}. */
+    public void finish(Consumer<Boolean> done) {
+        close();
+        boolean idle = !links.streams.containsKey(spec.link());
+        links.queue.journal().whenDurable(() -> done.accept(idle));
+    }
+}

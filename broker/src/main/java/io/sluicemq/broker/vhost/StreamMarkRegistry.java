@@ -1,0 +1,120 @@
+package io.sluicemq.broker.vhost;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.journal.LinkRecord;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** The high-water marks of a virtual host's inbound link streams. Owned by the host's home loop. */
+@LoopOwned
+public final class StreamMarkRegistry {
+
+    /** The memory that one user's marks may use: about 20,000 streams. */
+    public static final long MAX_BYTES_PER_USER = 8 << 20;
+
+    private static final int OVERHEAD_BYTES = 256;
+
+    /** The one link that may write to a stream. */
+    public interface Receiver {
+        Loop loop();
+
+        /** Stops storing messages, and runs {@code then} once the stored ones are durable. Called on its own loop. */
+        void handOver(Runnable then);
+    }
+
+    private static final class StreamState {
+        /** Raised by the receiver's loop directly after each append, so a checkpoint's barrier covers it. */
+        final SnapshotRef<LinkRecord.Mark> mark;
+
+        Receiver receiver;
+
+        StreamState(LinkRecord.Mark mark) {
+            this.mark = new SnapshotRef<>(mark);
+        }
+    }
+
+    private final VirtualHost host;
+    private final Map<String, StreamState> streams = new LinkedHashMap<>();
+    private final Map<String, Long> bytesByUser = new HashMap<>();
+
+    StreamMarkRegistry(VirtualHost host) {
+        this.host = host;
+    }
+
+    /** Adds a recovered mark. Call on the start-up thread. */
+    public void restore(LinkRecord.Mark mark) {
+        add(mark);
+    }
+
+    private void add(LinkRecord.Mark mark) {
+        streams.put(mark.stream(), new StreamState(mark));
+        bytesByUser.merge(mark.user(), sizeBytes(mark.stream()), Long::sum);
+    }
+
+    private static long sizeBytes(String stream) {
+        return OVERHEAD_BYTES + 2L * stream.length();
+    }
+
+    /** Makes {@code receiver} the stream's writer, and responds when the mark is final and durable. */
+    public void open(
+            String name, String user, Receiver receiver, CrossLoopCallback<SnapshotRef<LinkRecord.Mark>> response) {
+        LoopContext home = host.home();
+        if (!streams.containsKey(name)) {
+            if (bytesByUser.getOrDefault(user, 0L) + sizeBytes(name) > MAX_BYTES_PER_USER) {
+                home.metrics.limitExceeded(
+                        "link streams of '" + user + "' over the limit of " + MAX_BYTES_PER_USER + " bytes");
+                response.failed(
+                        home.loop,
+                        new BrokerError.LimitReached("bytes of link streams", user, host.name(), MAX_BYTES_PER_USER));
+                return;
+            }
+            LinkRecord.Mark mark = new LinkRecord.Mark(host.newQueueId(), 0, host.name(), name, user);
+            add(mark);
+            append(mark);
+        }
+        StreamState stream = streams.get(name);
+        Receiver previous = stream.receiver;
+        stream.receiver = receiver;
+        Runnable respond = () -> home.whenDurable(() -> response.done(home.loop, stream.mark));
+        if (previous == null) {
+            respond.run();
+        } else {
+            // A message that the previous receiver stored after the mark was read would be sent again.
+            home.loop.send(previous.loop(), () -> previous.handOver(() -> previous.loop().send(home.loop, respond)));
+        }
+    }
+
+    /** Removes a receiver that has no writes in flight. Has no effect if it was replaced. */
+    public void close(String name, Receiver receiver, boolean forget) {
+        StreamState stream = streams.get(name);
+        if (stream == null || stream.receiver != receiver) {
+            return;
+        }
+        stream.receiver = null;
+        LinkRecord.Mark mark = stream.mark.get();
+        if (forget || mark.highWaterMark() == 0) {
+            streams.remove(name);
+            bytesByUser.merge(mark.user(), -sizeBytes(name), Long::sum);
+            bytesByUser.remove(mark.user(), 0L);
+            append(new LinkRecord.MarkForgotten(mark.streamId()));
+        }
+    }
+
+    private void append(LinkRecord record) {
+        if (host.home().journal() != null) {
+            host.home().journal().append(record);
+        }
+    }
+
+    /** Returns the marks for a checkpoint. */
+    public List<LinkRecord.Mark> records() {
+        return streams.values().stream().map(stream -> stream.mark.get()).toList();
+    }
+}

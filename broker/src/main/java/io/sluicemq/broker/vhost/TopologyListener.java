@@ -1,0 +1,12 @@
+package io.sluicemq.broker.vhost;
+
+import io.sluicemq.broker.eventloop.QueueProxy;
+
+/** Observes a virtual host's topology, on the host's home loop. It must not change the topology from a callback. */
+public interface TopologyListener {
+
+    default void onQueueAdded(QueueProxy queue) {}
+
+    /** A new routing table was published. */
+    default void onRoutesChanged() {}
+}

@@ -1,0 +1,158 @@
+package io.sluicemq.broker.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.Message;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.vhost.StreamMarkRegistry;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The receiver's part of exactly-once forwarding. */
+class InboundStreamTest {
+
+    private JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(
+            2, JournaledTestBroker.SMALL.withSegmentBytes(8 << 10).withBuffers(4, 4096).withCompaction(0.5, 1 << 30)));
+    private TestClient client = broker.connect(1);
+
+    private void crash(boolean afterCheckpoint) {
+        if (afterCheckpoint) {
+            broker.checkpoint();
+        }
+        broker = broker.crashAndReopen();
+        client = broker.connect(1);
+    }
+
+    private TestInboundStream open() {
+        return new TestInboundStream(client, "stream");
+    }
+
+    private void limitToOneMessage(AddressFullPolicy policy) {
+        broker.engine.addressSettings(new AddressSettings(
+                List.of(new AddressSettings.Rule("q", null, 1L, policy, null, null, null, null))));
+        broker.settle();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldRecoverTheMarkTogetherWithTheMessages(boolean checkpoint) {
+        client.declaresDurable("q", Map.of());
+        TestInboundStream stream = open();
+        stream.publishes(5).result();
+        if (checkpoint) {
+            broker.checkpoint();
+        }
+        broker.pauseDisk();
+        assertThat(stream.publishes(6).done).isFalse();
+        crash(false);
+
+        assertThat(open().mark()).isEqualTo(5);
+        assertThat(client.depth("q")).isEqualTo(1);
+        Message message = client.gets("q").message();
+        assertThat(message.path()).containsExactly("a");
+        assertThat(message.exchange()).isEqualTo("origin");
+        assertThat(open().publishes(5).error().toString()).contains("not above");
+    }
+
+    @Test
+    void shouldStopThePreviousReceiverAndAwaitItsWrites() {
+        client.declaresDurable("q", Map.of());
+        TestInboundStream old = open();
+        broker.pauseDisk();
+        old.publishes(1);
+
+        TestInboundStream next = new TestInboundStream(broker.connect(0), "stream");
+
+        assertThat(old.replaced).isTrue();
+        assertThat(old.publishes(2).error()).isInstanceOf(BrokerError.Unavailable.class);
+        assertThat(next.opened.done).isFalse();
+        old.closes(true);
+        broker.resumeDisk();
+        assertThat(next.mark()).isEqualTo(1);
+        assertThat(open().mark()).isEqualTo(1);
+    }
+
+    @Test
+    void shouldStoreBlockedMessagesInOrderAndCancelThemOnTakeover() {
+        client.declaresDurable("q", Map.of());
+        limitToOneMessage(AddressFullPolicy.BLOCK);
+        TestInboundStream old = open();
+        old.publishes(1);
+        List<RecordingCallback<Void>> blocked = List.of(old.publishes(2), old.publishes(3), old.publishes(4));
+        TestConsumer local = client.consumes("q", 0);
+        local.settles(0, Outcome.ACCEPTED);
+
+        assertThat(open().mark()).isEqualTo(2);
+
+        local.settles(1, Outcome.ACCEPTED);
+        assertThat(local.texts()).containsExactly("m1", "m2");
+        assertThat(blocked).extracting(each -> each.error != null).containsExactly(false, true, true);
+        assertThat(broker.messageBytes()).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldStoreNothingAfterARefusal(boolean byLengthLimit) {
+        client.declaresDurable(
+                "q", byLengthLimit ? Map.of("x-max-length", 1, "x-overflow", "reject-publish") : Map.of());
+        if (!byLengthLimit) {
+            limitToOneMessage(AddressFullPolicy.FAIL);
+        }
+        TestInboundStream stream = open();
+        stream.publishes(1).result();
+        BrokerError refusal = stream.publishes(2).error();
+        client.settles(client.gets("q"), Outcome.ACCEPTED);
+
+        assertThat(stream.publishes(3).error()).isEqualTo(refusal);
+
+        crash(false);
+        assertThat(open().mark()).isEqualTo(1);
+        open().publishes(4).result();
+    }
+
+    @Test
+    void shouldRefuseMessagesForAMissingQueue() {
+        assertThat(open().publishes(1).error()).isInstanceOf(BrokerError.NotFound.class);
+        assertThat(open().mark()).isZero();
+    }
+
+    @Test
+    void shouldForgetTheMarkOnlyOnRequest() {
+        client.declaresDurable("q", Map.of());
+        TestInboundStream stream = open();
+        stream.publishes(1);
+        stream.closes(false);
+        stream = open();
+        assertThat(stream.mark()).isEqualTo(1);
+
+        stream.closes(true);
+
+        crash(false);
+        assertThat(open().mark()).isZero();
+    }
+
+    @Test
+    void shouldLimitTheMarksOfAUser() {
+        TestClient user = new TestBroker(1).connect(0);
+        String name = "x".repeat(1000);
+        TestInboundStream first = new TestInboundStream(user, name + "first");
+        TestInboundStream last = first;
+        for (int i = 0; i < StreamMarkRegistry.MAX_BYTES_PER_USER / 2000 && last.opened.error == null; i++) {
+            last = new TestInboundStream(user, name + i);
+        }
+        assertThat(last.opened.error()).isInstanceOf(BrokerError.LimitReached.class);
+
+        first.closes(true);
+
+        assertThat(new TestInboundStream(user, name).mark()).isZero();
+    }
+}
