@@ -128,14 +128,14 @@ groups:
             Durable publishes are blocked at the limit. Drain or purge long queues, or raise the limit. If
             sluicemq_journal_retained_bytes is much lower, compaction will reclaim the space.
       - alert: SluiceMQMemoryHigh
-        expr: sluicemq_memory_used_bytes > 0.9 * sluicemq_memory_limit_bytes
+        expr: sluicemq_memory_used_bytes > 0.7 * sluicemq_memory_limit_bytes
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "Messages use {{ $value | humanize1024 }}B of memory, over 90 % of the limit"
+          summary: "Messages use {{ $value | humanize1024 }}B of memory, over 70 % of the limit"
           runbook: >-
-            At the limit the broker pages messages out and, if that is not enough, blocks producers. Without a data
+            At 80 % the broker pages messages out and, if that is not enough, blocks producers. Without a data
             directory it cannot page, so set address limits. Unsettled messages stay in memory: lower the prefetch of
             consumers that hold many.
       - alert: SluiceMQSyncsSlow

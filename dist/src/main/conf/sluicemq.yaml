@@ -162,7 +162,7 @@ limits:
   #max-message-size: 128MiB
   # Maximum total size of the messages published in one transaction. A larger one fails at commit.
   #max-transaction-size: 1GiB
-  # Maximum memory used by messages. Above it producers are blocked; consumers are never blocked.
+  # Maximum memory used by messages. From 80% of it, the producers of the largest queues are blocked.
   #message-memory: 40%
   # Maximum memory used by queue, exchange and binding definitions. Above it new ones are refused.
   #topology-memory: 20%

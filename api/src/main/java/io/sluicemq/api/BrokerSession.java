@@ -3,6 +3,7 @@ package io.sluicemq.api;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,6 +54,13 @@ public interface BrokerSession extends TopologyOperations, ProducerOperations, C
          * acquired again at commit, so a long transaction does not block other producers.
          */
         int publish(Message message, Producer producer);
+
+        /**
+         * Keeps a message in memory at the transaction's expense, without publishing it.
+         *
+         * @param onCommitted receives the message just before a commit succeeds; otherwise the message is dropped
+         */
+        void retain(Message message, Consumer<Message> onCommitted);
 
         /** Adds settlements, which are applied in this order at commit. */
         void settle(List<Delivery> deliveries, Delivery.Outcome outcome);

@@ -18,7 +18,7 @@ public interface ProducerCredits {
 
     /**
      * Requests more credit. The broker grants a fair share of the free capacity, at least one message. If no message
-     * fits, or an alarm blocks the session, the request is queued. After {@code block-timeout}, a producer without
+     * fits, or an alarm blocks the producer, the request is queued. After {@code block-timeout}, a producer without
      * credit is granted one message with no reserved capacity, and that message is rejected immediately.
      *
      * @param messages the maximum number of additional messages, at least 1
@@ -33,6 +33,9 @@ public interface ProducerCredits {
 
     /** Returns whether a limit currently applies. If so, granting many messages of unknown size is unsafe. */
     boolean isLimited();
+
+    /** Returns whether a memory or disk alarm blocks this producer. It need not block the whole session. */
+    boolean isBlockedByAlarm();
 
     /** Returns whether a request is pending. Credit is never granted without a request. */
     boolean isRequestPending();

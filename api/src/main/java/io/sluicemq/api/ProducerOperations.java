@@ -85,7 +85,7 @@ public interface ProducerOperations {
     long fairShareBytes();
 
     /**
-     * Reserves memory for a large incoming message. Requests are granted in order, when no memory alarm is active and
+     * Reserves memory for a large incoming message. Requests are granted in order, when usage is within the budget and
      * earlier reservations leave enough capacity.
      *
      * @param granted runs on this loop, possibly immediately; never after the reservation is released

@@ -103,11 +103,14 @@ public enum LogEvent {
     // ---- 3: flow and memory
 
     MEMORY_ALARM(3001, Level.WARN,
-            "Memory alarm: message memory exceeds its limit and producers are blocked. Lists the largest holders."
-                    + " At most one line per 10 s.",
+            "Memory alarm: message memory exceeds 80% of its limit and producers are blocked."
+                    + " Lists the largest holders. At most one line per 10 s.",
             "Look for queues without consumers and consumers that do not acknowledge. Otherwise raise"
                     + " `limits.message-memory` or the heap size."),
     MEMORY_ALARM_CLEARED(3002, Level.INFO, "The memory alarm (`SMQ3001`) cleared and producers resumed.", "None."),
+    DISK_ALARM_HOLDERS(3003, Level.INFO,
+            "Lists the largest queues and transactions when a disk alarm is raised. At most one line per 10 s.",
+            "Consume or purge the queues, or end the transactions."),
     ADDRESS_FULL(3101, Level.INFO,
             "A producer is blocked by a full address or virtual host, or by a slow consumer. At most one line per"
                     + " 30 s per address.",

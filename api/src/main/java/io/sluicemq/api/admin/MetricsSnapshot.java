@@ -9,6 +9,7 @@ import java.util.Optional;
  * A snapshot of the broker's metrics. The values are not read atomically.
  *
  * @param counters gauges and totals since startup, by name
+ * @param transactionBytes the message memory of uncommitted transactions
  * @param topologyBytes the estimated memory of queue, exchange and binding definitions
  * @param resourceAlarmNanos the total duration of resource alarms
  * @param slowConsumers slow-consumer detections, by action taken
@@ -22,6 +23,7 @@ import java.util.Optional;
 public record MetricsSnapshot(
         Map<String, Long> counters,
         long memoryLimitBytes,
+        long transactionBytes,
         long topologyBytes,
         long topologyLimitBytes,
         Optional<ResourceAlarmView> resourceAlarm,

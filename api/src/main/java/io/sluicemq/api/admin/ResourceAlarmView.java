@@ -14,4 +14,8 @@ public record ResourceAlarmView(String reason, long sinceMillis, String blocked)
     public ResourceAlarmView(String reason, long sinceMillis) {
         this(reason, sinceMillis, ALL_PRODUCERS);
     }
+
+    public boolean blocksAllProducers() {
+        return blocked.equals(ALL_PRODUCERS);
+    }
 }

@@ -1,7 +1,7 @@
 package io.sluicemq.api.admin;
 
 /**
- * A queue or connection that holds much of an exhausted resource.
+ * A queue, a connection or its transactions, holding much of an exhausted resource.
  *
  * @param bytes its message memory during a memory alarm, otherwise the size of its messages; a message in several
  *     queues counts in each

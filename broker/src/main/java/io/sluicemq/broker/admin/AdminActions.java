@@ -50,7 +50,7 @@ final class AdminActions {
     static final class AdminAction<T> implements ServerSession.AdminListener {
 
         private final CompletableFuture<T> future;
-        /** The reason for the active resource alarm, or null. */
+        /** The reason of the resource alarm that blocks the session, or null. */
         private String alarm;
         private ServerSession session;
 
@@ -100,6 +100,10 @@ final class AdminActions {
                     AdminAction.this.failed(error);
                 }
             };
+        }
+
+        String alarm() {
+            return alarm;
         }
 
         boolean failIfAlarm() {
@@ -178,10 +182,13 @@ final class AdminActions {
 
     CompletableFuture<Integer> publish(AdminCaller actor, String virtualHost, AdminPublishRequest publication) {
         return begin(actor, virtualHost, action -> {
-            if (action.failIfAlarm()) {
+            Message message = messageFactory.message(publication);
+            // Routing applies the alarms to the message. A request fails instead of waiting for them to clear.
+            if (action.session().isResourceAlarmActive()
+                    && action.session().route(message) >= 0
+                    && action.failIfAlarm()) {
                 return;
             }
-            Message message = messageFactory.message(publication);
             long max = action.session().maxMessageBytes();
             if (message.body().length > max) {
                 action.session().onMessageTooLarge();

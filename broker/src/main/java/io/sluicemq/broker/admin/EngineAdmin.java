@@ -324,7 +324,7 @@ public final class EngineAdmin implements BrokerAdmin {
         if (context.alarms.hasMemoryAlarm()) {
             return context.memory.holders().largestInMemory();
         }
-        return context.alarms.hasDiskAlarm() ? context.memory.holders().largestQueues() : List.of();
+        return context.alarms.hasDiskAlarm() ? context.memory.holders().largestOnDisk() : List.of();
     }
 
     @Override

@@ -196,6 +196,7 @@ final class MetricsCollector {
         }
         return new MetricsSnapshot(
                 EngineAdmin.countersByName(counters), contexts[0].memory.budget().budgetBytes(),
+                contexts[0].memory.budget().transactionBytes().sum(),
                 topologyMemory.used(), topologyMemory.limit(),
                 alarm.map(AdminViewMapper::alarm),
                 loops.getFirst().alarmNanos(), // all loops see the same alarm

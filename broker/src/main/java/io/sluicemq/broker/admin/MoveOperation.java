@@ -149,6 +149,12 @@ final class MoveOperation {
                 return;
             }
         }
+        String alarm = action.alarm();
+        if (alarm != null) {
+            transaction.rollback();
+            end(alarm, new BrokerError.Unavailable(alarm));
+            return;
+        }
         transaction.settle(batch, Delivery.Outcome.ACCEPTED);
         Loop.Timer timeout =
                 action.loop().schedule(BLOCK_TIMEOUT_NANOS,

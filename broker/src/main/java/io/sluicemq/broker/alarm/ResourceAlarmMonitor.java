@@ -46,7 +46,7 @@ public final class ResourceAlarmMonitor {
 
     /**
      * @param reason null to clear the alarm
-     * @param exhausted whether the reserve above the budget is used up, which blocks all producers
+     * @param exhausted whether the whole budget is in use, which blocks all producers
      */
     public void memoryAlarm(String reason, boolean exhausted) {
         if ((reason == null) != (memoryReason == null) || exhausted != memoryExhausted) {
@@ -92,6 +92,11 @@ public final class ResourceAlarmMonitor {
             return "producers of the largest holders";
         }
         return "producers of persistent messages" + (hasMemoryAlarm() ? " and of the largest holders" : "");
+    }
+
+    /** Returns null without a memory alarm. */
+    public String memoryReason() {
+        return memoryReason;
     }
 
     public boolean hasMemoryAlarm() {

@@ -74,12 +74,23 @@ public final class JournalBackpressure {
             if (stillFull) {
                 parked.addFirst(next);
             } else {
-                next.targets.forEach(target -> parkedFor.computeIfPresent(
-                        target, (queue, count) -> count == 1 ? null : count - 1));
+                onUnparked(next);
             }
         }
         if (parked.isEmpty()) {
             runAndClear(afterParked);
+        }
+    }
+
+    /** Removes a parked write. {@link LoopContext#onJournalCapacity} must follow, for the writes behind it. */
+    public void cancel(Runnable write) {
+        parked.stream().filter(each -> each.write == write).forEach(this::onUnparked);
+        parked.removeIf(each -> each.write == write);
+    }
+
+    private void onUnparked(ParkedWrite write) {
+        for (Queue target : write.targets) {
+            parkedFor.computeIfPresent(target, (queue, count) -> count == 1 ? null : count - 1);
         }
     }
 

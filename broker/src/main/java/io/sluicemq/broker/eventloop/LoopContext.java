@@ -95,6 +95,9 @@ public final class LoopContext {
 
     public void onJournalState(JournalState state) {
         alarms.diskAlarm(state.kind() == JournalState.Kind.OPEN ? "" : state.reason(), state.isFinal());
+        if (state.kind() == JournalState.Kind.FULL && loop.index() == 0) {
+            memory.budget().logDiskHolders();
+        }
         if (state.isFinal()) {
             onJournalCapacity(); // capacity will never return, so let waiting operations fail
         }

@@ -1,11 +1,15 @@
 package io.sluicemq.broker.memory;
 
 import io.sluicemq.api.admin.ResourceHolderView;
+import io.sluicemq.base.Loop;
 import io.sluicemq.broker.queue.Queue;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 
 /** Selects the largest holders of memory or disk space, for the log and {@code why}. Not thread-safe. */
 public final class LargestHolders {
@@ -14,6 +18,30 @@ public final class LargestHolders {
     private static final long MIN_BYTES = 1024;
 
     private final List<ResourceHolderView> largest = new ArrayList<>();
+
+    /** Queries every loop and passes a description of the overall largest holders to {@code done} on {@code home}. */
+    static void collect(
+            Loop home,
+            List<LoopMemoryTracker> loops,
+            Function<MemoryHolderTracker, List<ResourceHolderView>> query,
+            Consumer<String> done) {
+        LargestHolders all = new LargestHolders();
+        int[] pending = {loops.size()};
+        for (LoopMemoryTracker memory : loops) {
+            // Use a separate task: the caller may be a queue in the middle of an update.
+            memory.loop.execute(() -> {
+                List<ResourceHolderView> found = query.apply(memory.holders());
+                memory.loop.send(home, () -> {
+                    all.addAll(found);
+                    if (--pending[0] == 0) {
+                        done.accept(all.largest.stream()
+                                .map(ResourceHolderView::description)
+                                .collect(Collectors.joining("; ")));
+                    }
+                });
+            });
+        }
+    }
 
     /** Returns the holders, largest first. */
     public List<ResourceHolderView> list() {

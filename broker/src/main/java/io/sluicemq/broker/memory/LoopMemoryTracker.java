@@ -39,7 +39,7 @@ public final class LoopMemoryTracker {
         this.queues = queues;
         this.counters = counters;
         this.alarms = alarms;
-        this.holders = new MemoryHolderTracker(budget, loop, queues);
+        this.holders = new MemoryHolderTracker(budget, loop, queues, this::notifyQueues);
         this.unackedPool = budget.unackedEntries().addLoop(loop, counters);
         this.pageOuts = new PageOutScheduler(loop);
     }
@@ -100,7 +100,7 @@ public final class LoopMemoryTracker {
         return tight;
     }
 
-    /** Whether broker-wide usage exceeds the budget, so that queues must page out. */
+    /** Whether broker-wide usage exceeds the alarm threshold, so that queues must page out. */
     public boolean isLow() {
         return low;
     }
@@ -109,15 +109,15 @@ public final class LoopMemoryTracker {
         tight = nowTight;
     }
 
-    void onPressureChanged(boolean nowLow, boolean blocking, boolean exhausted) {
-        holders.onAlarmChanged(blocking);
+    void onPressureChanged(boolean nowLow, boolean blocking, int freeSteps) {
+        holders.onAlarmChanged(blocking, freeSteps);
         if (low != nowLow) {
             low = nowLow;
             // Use a separate task: the caller may be a queue in the middle of an update.
             loop.execute(this::notifyQueues);
         }
         // Last, because resumed producers may re-enter this method with a newer state.
-        alarms.memoryAlarm(blocking ? budget.reason() : null, exhausted);
+        alarms.memoryAlarm(blocking ? budget.reason() : null, freeSteps == 0);
     }
 
     private void notifyQueues() {
@@ -133,16 +133,22 @@ public final class LoopMemoryTracker {
 
     /** The bytes of ready messages that each queue may keep in memory before paging. */
     public long maxResidentBytes() {
-        return Math.max(MIN_RESIDENT_BYTES, maxResidentBytesWhenLow());
+        return Math.max(MIN_RESIDENT_BYTES, residentShareBytes());
     }
 
-    /** The same limit without its minimum, so that all queues together use at most a quarter of the budget. */
+    /** The same limit without its minimum. During an alarm, a queue pages out before its producers are blocked. */
     public long maxResidentBytesWhenLow() {
+        return Math.min(residentShareBytes(), alarms.hasMemoryAlarm() ? holders.shareBytes() / 2 : Long.MAX_VALUE);
+    }
+
+    /** All queues together use at most a quarter of the budget. */
+    private long residentShareBytes() {
         return Math.min(budget.bytesPerLoop() / 4 / Math.max(1, queues.size()), MAX_RESIDENT_BYTES);
     }
 
     /** The bytes that each of this loop's sessions may buffer outside queues; in total an eighth of the budget. */
-    public long fairShareBytes(int sessions) {
-        return Math.max(MIN_SHARE_BYTES, budget.bytesPerLoop() / 8 / Math.max(1, sessions));
+    public long fairShareBytes(int sessions, boolean blockedByAlarm) {
+        long share = budget.bytesPerLoop() / 8 / Math.max(1, sessions);
+        return Math.max(MIN_SHARE_BYTES, blockedByAlarm ? holders.scaleToReserve(share) : share);
     }
 }

@@ -1,9 +1,9 @@
 package io.sluicemq.broker.memory;
 
 import io.sluicemq.api.ProducerOperations.Reservation;
-import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
@@ -21,13 +21,13 @@ import org.slf4j.LoggerFactory;
  * Tracks broker-wide message memory against the budget. Owned by the first loop; the others report their changes, so
  * the total lags by at most 64 KiB per loop.
  *
- * <p>Loops are notified at half the budget and at the full budget, where queues page out. Producers are blocked only if
- * usage exceeds the budget after excluding {@linkplain #LARGE_BYTES large} messages (up to half the budget): one
- * message may exceed the whole budget, and must not block everyone until it is consumed. Consumers, acknowledgements
- * and declarations are never blocked. Invariant: while producers are blocked, queues page out.
+ * <p>Loops are notified at half the budget and at {@value #ALARM_PERCENT}%, where queues page out. The alarm is raised
+ * at the same threshold, but excludes {@linkplain #LARGE_BYTES large} messages (up to half the budget): one message may
+ * exceed the whole budget, and must not block everyone until it is consumed. Consumers, acknowledgements and
+ * declarations are never blocked. Invariant: while producers are blocked, queues page out.
  *
- * <p>The alarm blocks only the largest holders' producers (see {@link MemoryHolderTracker}). The others continue in a
- * reserve of a quarter of the budget; when that is exhausted too, all producers are blocked.
+ * <p>The alarm blocks only the largest holders' producers (see {@link MemoryHolderTracker}). The rest of the budget is
+ * a reserve for the others; when that is exhausted too, all producers are blocked.
  *
  * <p>A large message reserves memory before its body is read, so that concurrent ones can all complete. Nothing is
  * granted above the budget, which bounds the overshoot to half the budget or one message.
@@ -43,10 +43,17 @@ public final class MemoryBudget {
     /** The 1 MiB body size above which memory is reserved, plus a margin for long headers. */
     static final long LARGE_BYTES = (1 << 20) + (128 << 10);
 
+    /** Loops learn the free part of the reserve in this many steps. */
+    static final int RESERVE_STEPS = 32;
+
+    private static final int ALARM_PERCENT = 80;
     private static final int LOG_SECONDS = 10;
 
     private final ConcurrentCounter transactionBytes = new ConcurrentCounter();
+    private final ConcurrentCounter unpageableTransactionBytes = new ConcurrentCounter();
+    private final LogRateLimiter diskLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(LOG_SECONDS));
     private final long budgetBytes;
+    private final long alarmBytes;
     private final long resumeBytes;
     private final Loop home;
     private final List<LoopMemoryTracker> loops = new ArrayList<>();
@@ -59,8 +66,8 @@ public final class MemoryBudget {
     /** Whether queues must page out. */
     private boolean low;
     private boolean blocking;
-    /** Whether the reserve above the budget is used up. */
-    private boolean exhausted;
+    /** The free part of the reserve; 0 blocks all producers. */
+    private int freeSteps = RESERVE_STEPS;
     private boolean tight;
     private long blockingSinceNanos;
     private boolean alarmLogged;
@@ -69,12 +76,12 @@ public final class MemoryBudget {
     /** Alarms raised and cleared without being logged since the last log line. */
     private int suppressed;
     private Loop.Timer logTimer;
-    private int pendingReports;
-    private LargestHolders largest;
+    private boolean collectingHolders;
 
     public MemoryBudget(long budgetBytes, Loop home) {
         this.budgetBytes = budgetBytes;
-        this.resumeBytes = budgetBytes - budgetBytes / 10;
+        this.alarmBytes = budgetBytes / 100 * ALARM_PERCENT;
+        this.resumeBytes = alarmBytes - alarmBytes / 10;
         this.home = home;
         this.unackedEntries = new UnackedEntryBudget(budgetBytes);
     }
@@ -131,15 +138,16 @@ public final class MemoryBudget {
         }
         boolean wasLow = low;
         boolean wasBlocking = blocking;
-        boolean wasExhausted = exhausted;
-        low = usedBytes > (wasLow ? resumeBytes : budgetBytes);
+        int previousSteps = freeSteps;
+        low = usedBytes > (wasLow ? resumeBytes : alarmBytes);
         long countedBytes = usedBytes - Math.min(largeBytes, budgetBytes / 2);
-        blocking = countedBytes > (wasBlocking ? resumeBytes : budgetBytes);
-        exhausted = countedBytes - budgetBytes / 4 > (wasExhausted ? resumeBytes : budgetBytes);
+        blocking = countedBytes > (wasBlocking ? resumeBytes : alarmBytes);
+        freeSteps = blocking ? freeSteps(budgetBytes - countedBytes) : RESERVE_STEPS;
         if (wasLow || low) {
             unsent.startReads();
         }
-        if (low == wasLow && blocking == wasBlocking && exhausted == wasExhausted) {
+        if (low == wasLow && blocking == wasBlocking && freeSteps == previousSteps) {
+            grantNext();
             return;
         }
         if (blocking && !wasBlocking) {
@@ -148,7 +156,7 @@ public final class MemoryBudget {
         } else if (wasBlocking && !blocking) {
             if (alarmLogged) {
                 logCleared();
-            } else if (pendingReports == 0) {
+            } else if (!collectingHolders) {
                 suppressed++;
             }
         }
@@ -157,9 +165,14 @@ public final class MemoryBudget {
         grantNext();
     }
 
+    private int freeSteps(long freeBytes) {
+        int steps = Math.clamp(Math.ceilDiv(freeBytes * RESERVE_STEPS, budgetBytes - alarmBytes), 0, RESERVE_STEPS);
+        return freeSteps == 0 && steps == 1 ? 0 : steps; // hysteresis
+    }
+
     /** Collects each loop's largest holders and logs the alarm, subject to the rate limit. */
     private void logAlarm() {
-        if (pendingReports > 0) {
+        if (collectingHolders) {
             return;
         }
         long now = home.nanoTime();
@@ -173,13 +186,17 @@ public final class MemoryBudget {
         nextLogNanos = now + TimeUnit.SECONDS.toNanos(LOG_SECONDS);
         int others = suppressed;
         suppressed = 0;
-        largest = new LargestHolders();
-        pendingReports = loops.size();
-        for (LoopMemoryTracker memory : loops) {
-            // Use a separate task: the caller may be a queue in the middle of an update.
-            memory.loop.execute(() -> {
-                List<ResourceHolderView> found = memory.holders().largestInMemory();
-                memory.loop.send(home, () -> onReport(found, others));
+        collectingHolders = true;
+        LargestHolders.collect(home, loops, MemoryHolderTracker::largestInMemory, found -> onReport(found, others));
+    }
+
+    /** Logs the largest holders of journal space, subject to the rate limit. Call on the first loop. */
+    public void logDiskHolders() {
+        if (diskLogLimiter.tryAcquire(home.nanoTime()) > 0) {
+            LargestHolders.collect(home, loops, MemoryHolderTracker::largestOnDisk, holders -> {
+                if (!holders.isEmpty()) {
+                    LogEvent.DISK_ALARM_HOLDERS.log(LOG, "Disk alarm raised; largest holders: {}", holders);
+                }
             });
         }
     }
@@ -191,17 +208,13 @@ public final class MemoryBudget {
         }
     }
 
-    private void onReport(List<ResourceHolderView> found, int others) {
-        largest.addAll(found);
-        pendingReports--;
-        if (pendingReports > 0) {
-            return;
-        }
-        List<String> holders = largest.list().stream().map(ResourceHolderView::description).toList();
+    private void onReport(String holders, int others) {
+        collectingHolders = false;
         LogEvent.MEMORY_ALARM.log(LOG,
-                "Memory alarm raised; producers are blocked. Message memory exceeds the budget of {} MiB{}{}",
+                "Memory alarm raised; producers are blocked. Message memory exceeds {}% of the budget of {} MiB{}{}",
+                ALARM_PERCENT,
                 budgetBytes >> 20,
-                holders.isEmpty() ? "" : "; largest holders: " + String.join("; ", holders),
+                holders.isEmpty() ? "" : "; largest holders: " + holders,
                 others == 0 ? "" : " (" + others + " similar lines suppressed)");
         alarmLogged = true;
         if (!blocking) {
@@ -246,11 +259,11 @@ public final class MemoryBudget {
         });
     }
 
-    /** Grants up to half the budget in total, or a single larger reservation. */
+    /** Grants up to half the budget in total (the free part of it while memory is low), or a single larger reservation. */
     private void grantNext() {
-        while (!low && !waiting.isEmpty()) {
+        while (usedBytes <= budgetBytes && !waiting.isEmpty()) {
             MemoryReservation next = waiting.peek();
-            if (reservedBytes > 0 && reservedBytes + next.bytes() > budgetBytes / 2) {
+            if (reservedBytes > 0 && reservedBytes + next.bytes() > (low ? budgetBytes - usedBytes : budgetBytes / 2)) {
                 return;
             }
             waiting.poll();
@@ -264,8 +277,8 @@ public final class MemoryBudget {
             // Read the state for each loop: producers resumed on this loop may already have changed it again.
             boolean nowLow = low;
             boolean nowBlocking = blocking;
-            boolean nowExhausted = exhausted;
-            home.send(memory.loop, () -> memory.onPressureChanged(nowLow, nowBlocking, nowExhausted));
+            int nowFreeSteps = freeSteps;
+            home.send(memory.loop, () -> memory.onPressureChanged(nowLow, nowBlocking, nowFreeSteps));
         }
     }
 
@@ -277,6 +290,11 @@ public final class MemoryBudget {
     }
 
     /** The memory that large open transactions cannot page out. Any loop may update it. */
+    public ConcurrentCounter unpageableTransactionBytes() {
+        return unpageableTransactionBytes;
+    }
+
+    /** The memory of all uncommitted messages. Any loop may update it. */
     public ConcurrentCounter transactionBytes() {
         return transactionBytes;
     }
@@ -287,6 +305,6 @@ public final class MemoryBudget {
 
     /** The alarm reason sent to clients. */
     String reason() {
-        return "message memory exceeds the budget of " + (budgetBytes >> 20) + " MiB";
+        return "message memory exceeds " + ALARM_PERCENT + "% of the budget of " + (budgetBytes >> 20) + " MiB";
     }
 }

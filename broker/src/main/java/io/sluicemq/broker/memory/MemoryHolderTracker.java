@@ -13,12 +13,17 @@ import java.util.function.Consumer;
  * During a memory alarm, marks the queues of one loop that exceed their share of the budget, which blocks their
  * producers. The shares add up to at most half the budget, so the marked queues hold the rest. Owned by that loop.
  *
+ * <p>Shares shrink with the square of the free reserve. Each further queue that a client fills therefore gets less than
+ * the previous one, and the reserve remains available to queues that hold little.
+ *
  * <p>Invariant: during an alarm, a scan follows every change in this loop's memory usage. Otherwise no queue is marked.
  */
 @LoopOwned
 public final class MemoryHolderTracker {
 
     private static final int MAX_SHARE_DIVISOR = 16;
+    private static final long MIN_SHARE_BYTES = 1024;
+    private static final long MIN_TRANSACTION_SHARE_BYTES = 32L << 10;
     private static final long SCAN_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
     /** Keeps scanning to a small fraction of the loop's time, however many queues there are. */
     private static final long SCAN_DELAY_NANOS_PER_QUEUE = TimeUnit.MICROSECONDS.toNanos(10);
@@ -26,44 +31,56 @@ public final class MemoryHolderTracker {
     private final MemoryBudget budget;
     private final Loop loop;
     private final Collection<Queue> queues;
-    private Consumer<LargestHolders> sessions;
+    private final Runnable pageOut;
+    private Consumer<LargestHolders> sessionsInMemory;
+    private Consumer<LargestHolders> sessionsOnDisk;
+    private int freeSteps = MemoryBudget.RESERVE_STEPS;
+    private boolean stepsChanged;
+    private long scannedShareBytes = Long.MAX_VALUE;
     private boolean alarm;
     private Loop.Timer scanTimer;
     private boolean refreshScheduled;
 
-    MemoryHolderTracker(MemoryBudget budget, Loop loop, Collection<Queue> queues) {
+    MemoryHolderTracker(MemoryBudget budget, Loop loop, Collection<Queue> queues, Runnable pageOut) {
+        this.pageOut = pageOut;
         this.budget = budget;
         this.loop = loop;
         this.queues = queues;
     }
 
-    /** Sets the action that adds this loop's sessions to a report. Call once, before the loop has work. */
-    public void sessions(Consumer<LargestHolders> addSessions) {
-        sessions = addSessions;
+    /** Sets the actions that add this loop's sessions to a report. Call once, before the loop has work. */
+    public void sessions(Consumer<LargestHolders> inMemory, Consumer<LargestHolders> onDisk) {
+        sessionsInMemory = inMemory;
+        sessionsOnDisk = onDisk;
     }
 
     /** Returns this loop's queues and connections that use the most message memory. */
     public List<ResourceHolderView> largestInMemory() {
         LargestHolders largest = new LargestHolders();
         queues.forEach(queue -> largest.add(queue, queue.memoryBytes() + queue.presettledBytes()));
-        sessions.accept(largest);
+        sessionsInMemory.accept(largest);
         return largest.list();
     }
 
-    /** Returns this loop's largest queues, counting paged messages too. */
-    public List<ResourceHolderView> largestQueues() {
+    /** Returns this loop's largest queues and transactions, counting paged messages too. */
+    public List<ResourceHolderView> largestOnDisk() {
         LargestHolders largest = new LargestHolders();
         queues.forEach(queue -> largest.add(queue, queue.account().usedBytes()));
+        sessionsOnDisk.accept(largest);
         return largest.list();
     }
 
-    void onAlarmChanged(boolean active) {
+    void onAlarmChanged(boolean active, int nowFreeSteps) {
+        stepsChanged |= freeSteps != nowFreeSteps;
+        freeSteps = nowFreeSteps;
         if (alarm != active) {
             alarm = active;
             if (scanTimer != null) {
                 scanTimer.cancel();
             }
             scan();
+        } else {
+            onUsageChanged();
         }
     }
 
@@ -87,22 +104,52 @@ public final class MemoryHolderTracker {
 
     private void scan() {
         scanTimer = null;
-        long share = shareBytes();
+        long share = alarm ? shareBytes() : Long.MAX_VALUE;
         for (Queue queue : queues) {
-            mark(queue, alarm && queue.memoryBytes() + queue.presettledBytes() > share);
+            // An empty queue may keep an allocated index, which no consumer could release.
+            long held = queue.account().usedMessages() == 0 ? 0 : queue.memoryBytes();
+            mark(queue, held + queue.presettledBytes() > share);
         }
+        if (share < scannedShareBytes) {
+            loop.execute(pageOut);
+        }
+        if (stepsChanged) {
+            refreshSessions();
+        }
+        scannedShareBytes = share;
+        stepsChanged = false;
     }
 
-    private long shareBytes() {
-        return Math.min(
+    /** The memory that one queue may hold during an alarm. */
+    long shareBytes() {
+        long share = Math.min(
                 budget.budgetBytes() / MAX_SHARE_DIVISOR, budget.bytesPerLoop() / 2 / Math.max(1, queues.size()));
+        return Math.max(MIN_SHARE_BYTES, scaleToReserve(share));
+    }
+
+    /** The memory that one session's transactions may hold during an alarm. */
+    public long transactionShareBytes() {
+        return Math.max(MIN_TRANSACTION_SHARE_BYTES, scaleToReserve(budget.budgetBytes() / MAX_SHARE_DIVISOR));
+    }
+
+    long scaleToReserve(long bytes) {
+        double free = (double) freeSteps / MemoryBudget.RESERVE_STEPS;
+        return (long) (bytes * free * free);
+    }
+
+    /** Returns whether at most a quarter of the reserve is free. */
+    public boolean isReserveLow() {
+        return freeSteps <= MemoryBudget.RESERVE_STEPS / 4;
     }
 
     private void mark(Queue queue, boolean exceeds) {
-        if (queue.exceedsMemoryShare() == exceeds) {
-            return;
+        if (queue.exceedsMemoryShare() != exceeds) {
+            queue.exceedsMemoryShare(exceeds);
+            refreshSessions();
         }
-        queue.exceedsMemoryShare(exceeds);
+    }
+
+    private void refreshSessions() {
         if (!refreshScheduled) {
             refreshScheduled = true;
             // Use a separate task: the caller may be a queue in the middle of an update.

@@ -49,6 +49,7 @@ final class PublishHandler {
     private void publishOnCredit(
             Message message, RoutingResult route, CapacityAccount exchange, Completion completion, Producer producer) {
         CreditReservation credit = (CreditReservation) producer.credit();
+        credit.onRouted(route);
         if (!admission.isIdle() && admission.mustFollow(producer, route.targets())) {
             credit.spendBlocked();
         } else {

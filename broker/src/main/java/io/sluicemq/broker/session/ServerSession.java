@@ -43,6 +43,7 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.transaction.LocalTransaction;
+import io.sluicemq.broker.transaction.SessionTransactions;
 import io.sluicemq.broker.vhost.QueueOwner;
 import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
 import io.sluicemq.broker.vhost.TopologyWriter;
@@ -86,7 +87,6 @@ public final class ServerSession
     private final SessionAlarmState alarm;
     private boolean closed;
     private int openChannels;
-    private long bufferedBytes;
     private long unwrittenReplyBytes;
 
     /** Null unless the connection is a link to another broker. */
@@ -105,7 +105,7 @@ public final class ServerSession
                 context.loop, context.counters, context.memory, context.metrics.blockedProducers,
                 spec.name(), false);
         this.publisher = new PublishHandler(context, admission);
-        this.alarm = new SessionAlarmState(context, spec.listener(), admin);
+        this.alarm = new SessionAlarmState(context, spec.listener());
         this.stallDetector = new OutputStallDetector(this, spec.listener());
         this.authorizer = new Authorizer(spec.user(), host, context.metrics, this);
     }
@@ -169,8 +169,9 @@ public final class ServerSession
                         + (userLimit <= hostLimit ? user() : host.name()) + "', sent by " + this);
     }
 
-    String describeMemory() {
-        return bufferedBytes + " bytes buffered, " + (alarm.memoryBytes() - bufferedBytes) + " in transactions";
+    @Override
+    public SessionTransactions transactions() {
+        return alarm.transactions;
     }
 
     SessionAlarmState alarm() {
@@ -184,15 +185,18 @@ public final class ServerSession
 
     @Override
     public void checkResourceAlarm(String exchange, String routingKey) {
-        if (context.alarms.isActive() && !alarm.isBlocked()) {
+        if (context.alarms.isActive()) {
             alarm.onPublish(routeFor(CreditReservation.probe(exchange, routingKey)), false);
         }
     }
 
     @Override
-    public boolean isBlockedByAlarm(String exchange, String routingKey) {
-        checkResourceAlarm(exchange, routingKey);
-        return alarm.isBlocked();
+    public boolean isBlockedByAlarm(RoutingResult route) {
+        boolean blocked = alarm.reason(route, false) != null;
+        if (blocked) {
+            alarm.onPublish(route, false);
+        }
+        return blocked;
     }
 
     private <T> CrossLoopCallback<T> crossLoop(Callback<T> callback) {
@@ -588,14 +592,13 @@ public final class ServerSession
 
     @Override
     public void addBufferedBytes(long deltaBytes) {
-        bufferedBytes += deltaBytes;
-        alarm.addMemoryBytes(deltaBytes);
+        alarm.addBufferedBytes(deltaBytes);
         context.memory.adjust(deltaBytes);
     }
 
     @Override
     public long fairShareBytes() {
-        return context.memory.fairShareBytes(registry.sessions.size());
+        return context.memory.fairShareBytes(registry.sessions.size(), alarm.isBlocked());
     }
 
     @Override
@@ -606,6 +609,11 @@ public final class ServerSession
     @Override
     public Transaction beginTransaction() {
         return new LocalTransaction(this, context);
+    }
+
+    @Override
+    public void onCommitParked(RoutingResult route) {
+        alarm.onPublish(route, false);
     }
 
     @Override
@@ -821,7 +829,7 @@ public final class ServerSession
             links.close();
         }
         recordConnection(-1, BrokerEvent.Kind.CONNECTION_CLOSED, " disconnected");
-        addBufferedBytes(-bufferedBytes);
+        addBufferedBytes(-alarm.bufferedBytes());
         abortBlockedPublishes();
         replyAddresses.forEach(DirectReplyAddress::close);
         Completion ended = new Completion(context.loop) {

@@ -1,99 +1,147 @@
 package io.sluicemq.broker.session;
 
 import io.sluicemq.api.SessionListener;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.transaction.SessionTransactions;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Decides whether the resource alarms block one session, and notifies its listener. A memory alarm blocks a session
  * that publishes to a queue above its share or that holds much memory itself. A disk alarm blocks a session whose
  * publishes wait for the journal. Owned by the session's loop.
  *
- * <p>Only {@link #refresh} unblocks the session, because the protocol reacts by publishing its parked messages.
+ * <p>A publish never unblocks the session directly, because the protocol reacts by publishing its parked messages.
+ *
+ * <p>A blocked session cannot finish its transactions, so it would wait forever for a resource that they hold. Such
+ * transactions are rolled back after a timeout, which gives paging and consumers time to clear the alarm first.
  */
 @LoopOwned
 final class SessionAlarmState {
 
     /** Above the fair share for parked frames, which a blocked session cannot release. */
-    private static final int MAX_SHARE_DIVISOR = 4;
+    private static final int MAX_BUFFERED_DIVISOR = 4;
 
+    private static final long TRANSACTION_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    final SessionTransactions transactions;
     private final LoopContext context;
     private final ResourceAlarmMonitor alarms;
     private final SessionListener listener;
-    private final boolean blockedByAnyAlarm;
-    /** The publish that blocked the session, or else its latest one. */
+    /** The route of the publish that blocked the session, or else of its latest one. */
     private RoutingResult route = RoutingResult.EMPTY;
-    private boolean persistent;
-    private long memoryBytes;
+    /** Whether that publish was persistent and arrived during a disk alarm. */
+    private boolean needsDisk;
+    /** Whether the session was blocked at a publish, and not merely notified because of an earlier one. */
+    private boolean publishBlocked;
+
+    private long bufferedBytes;
     private boolean blocked;
     private boolean closed;
+    private Loop.Timer transactionTimeout;
 
-    /** @param blockedByAnyAlarm true for a session that fails instead of waiting, and must know before it publishes */
-    SessionAlarmState(LoopContext context, SessionListener listener, boolean blockedByAnyAlarm) {
+    SessionAlarmState(LoopContext context, SessionListener listener) {
         this.context = context;
         this.alarms = context.alarms;
         this.listener = listener;
-        this.blockedByAnyAlarm = blockedByAnyAlarm;
+        this.transactions = new SessionTransactions(context, this::refreshLater);
     }
 
     boolean isBlocked() {
         return blocked;
     }
 
-    /** The message memory that the session holds outside queues. */
-    long memoryBytes() {
-        return memoryBytes;
+    long bufferedBytes() {
+        return bufferedBytes;
     }
 
-    void addMemoryBytes(long delta) {
-        boolean exceeded = blocked && exceedsMemoryShare();
-        memoryBytes += delta;
-        if (exceeded && !exceedsMemoryShare()) {
-            context.loop.execute(alarms::refreshSessions);
+    void addBufferedBytes(long delta) {
+        boolean exceeded = blocked && exceedsBufferShare();
+        bufferedBytes += delta;
+        if (exceeded && !exceedsBufferShare()) {
+            refreshLater();
         }
     }
 
     /** Blocks the session if an alarm applies to a publish that it has sent or is about to send. */
-    void onPublish(RoutingResult target, boolean isPersistent) {
-        if (!blocked) {
-            route = target;
-            persistent = isPersistent;
-            if (alarms.isActive()) {
+    void onPublish(RoutingResult target, boolean persistent) {
+        if (publishBlocked) {
+            return;
+        }
+        route = target;
+        needsDisk = persistent && alarms.hasDiskAlarm();
+        if (alarms.isActive()) {
+            publishBlocked = reason(route, needsDisk) != null;
+            if (publishBlocked) {
                 refresh();
+            } else {
+                refreshLater();
             }
         }
     }
 
+    private void refreshLater() {
+        if (blocked) {
+            context.loop.execute(alarms::refreshSessions);
+        }
+    }
+
     void refresh() {
-        if (closed || blocked == mustBlock()) {
+        if (closed) {
+            return;
+        }
+        if (alarms.hasMemoryAlarm() && transactions.count() > 0) {
+            // Use a separate task: the caller may be a transaction in the middle of an update.
+            context.loop.execute(transactions::pageOut);
+        }
+        String reason = reason(route, needsDisk);
+        if (blocked == (reason != null)) {
             return;
         }
         blocked = !blocked;
         if (blocked) {
-            listener.onResourceAlarm(alarms.reason());
+            transactionTimeout = context.loop.schedule(TRANSACTION_TIMEOUT_NANOS, transactions::abortHolders);
+            listener.onResourceAlarm(reason);
         } else {
+            publishBlocked = false;
+            needsDisk = false;
+            transactionTimeout.cancel();
             listener.onResourceAlarmCleared();
         }
     }
 
-    private boolean mustBlock() {
-        return alarms.blocksAllProducers()
-                || (alarms.isActive() && blockedByAnyAlarm)
-                || (alarms.hasMemoryAlarm() && (exceedsMemoryShare() || route.exceedsMemoryShare()))
-                || (alarms.hasDiskAlarm() && waitsForJournal());
+    /** Returns the reason of the alarm that blocks a publish of this session, or null. */
+    String reason(RoutingResult target, boolean persistent) {
+        if (alarms.hasDiskAlarm() && (alarms.blocksAllProducers() || waitsForJournal(target, persistent))) {
+            return alarms.reason();
+        }
+        boolean needsMemory = alarms.hasMemoryAlarm()
+                && (alarms.blocksAllProducers()
+                        || exceedsBufferShare()
+                        || transactions.exceedsMemoryShare()
+                        || target.exceedsMemoryShare());
+        return needsMemory ? alarms.memoryReason() : null;
     }
 
-    private boolean exceedsMemoryShare() {
-        return memoryBytes > context.memory.budget().budgetBytes() / MAX_SHARE_DIVISOR;
+    private boolean exceedsBufferShare() {
+        return bufferedBytes > context.memory.budget().budgetBytes() / MAX_BUFFERED_DIVISOR;
     }
 
-    private boolean waitsForJournal() {
-        return (persistent && route.isJournaled()) || route.mustPark(context.journalBackpressure, persistent);
+    private boolean waitsForJournal(RoutingResult target, boolean persistent) {
+        // Persistence is unknown until a message is in memory, where it would then stay for the whole disk alarm.
+        boolean mayBePersistent = persistent || context.memory.holders().isReserveLow();
+        return (mayBePersistent && target.isJournaled()) || target.mustPark(context.journalBackpressure, false);
     }
 
     void close() {
         closed = true;
+        if (blocked) {
+            transactionTimeout.cancel();
+            // A commit that waits for the journal outlives its session.
+            context.loop.execute(transactions::abortHolders);
+        }
     }
 }

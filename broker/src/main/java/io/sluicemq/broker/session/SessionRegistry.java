@@ -49,15 +49,26 @@ public final class SessionRegistry {
         this.credits = credits;
         this.peers = peers;
         context.alarms.listener(this::refreshAlarms);
-        context.memory.holders().sessions(this::addHolders);
+        context.memory.holders().sessions(this::addMemoryHolders, this::addDiskHolders);
     }
 
-    private void addHolders(LargestHolders largest) {
+    private void addMemoryHolders(LargestHolders largest) {
         for (ServerSession session : sessions) {
             largest.add(
-                    session.virtualHost(), session.alarm().memoryBytes(), () -> "connection " + session,
-                    session::describeMemory);
+                    session.virtualHost(), session.alarm().bufferedBytes(), () -> "connection " + session,
+                    () -> "incomplete or blocked input");
+            addTransactions(largest, session, session.transactions().memoryBytes());
         }
+    }
+
+    private void addDiskHolders(LargestHolders largest) {
+        sessions.forEach(session -> addTransactions(largest, session, session.transactions().journalBytes()));
+    }
+
+    private static void addTransactions(LargestHolders largest, ServerSession session, long bytes) {
+        largest.add(
+                session.virtualHost(), bytes, () -> "transactions of connection " + session,
+                () -> session.transactions().count() + " uncommitted");
     }
 
     public CreditRegistry credits() {

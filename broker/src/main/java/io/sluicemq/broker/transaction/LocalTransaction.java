@@ -29,6 +29,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 
 /**
  * Publishes and acknowledgements that commit atomically. A commit first reserves capacity in every account and every
@@ -59,6 +60,11 @@ public final class LocalTransaction implements Transaction {
         int route(Message message);
 
         RoutingResult lastRoute();
+
+        SessionTransactions transactions();
+
+        /** Applies the resource alarms to a commit that waits for the journal. */
+        void onCommitParked(RoutingResult route);
 
         long maxTransactionBytes();
 
@@ -101,8 +107,16 @@ public final class LocalTransaction implements Transaction {
     public int publish(Message message, Producer producer) {
         if (producer != null && producer.credit() instanceof CreditReservation credit) {
             credit.spendUnreserved();
+            int found = publish(message);
+            credit.onRouted(found > 0 ? session.lastRoute() : RoutingResult.EMPTY);
+            return found;
         }
         return publish(message);
+    }
+
+    @Override
+    public void retain(Message message, Consumer<Message> onCommitted) {
+        uncommitted.retain(message.sizeBytes(), () -> onCommitted.accept(message));
     }
 
     @Override
@@ -391,15 +405,25 @@ public final class LocalTransaction implements Transaction {
 
         private void park() {
             here.journalBackpressure.park(this, batches.keySet().stream().map(QueueProxy::queue).toList());
+            request.buffer.onAbort(this::abort);
+            // Records the route for the alarms, whose timeout aborts a commit that waits for its own journal space.
+            session.onCommitParked(RoutingResult.of(request.targets()));
+        }
+
+        private void abort(BrokerError error) {
+            here.journalBackpressure.cancel(this);
+            reject(error);
+            here.onJournalCapacity();
+            here.alarms.refreshSessions();
         }
 
         private void finish() {
-            request.buffer.releaseMemory();
+            request.buffer.onCommitted();
             apply();
         }
 
-        /** Rolls back a commit whose record exceeds the maximum record size. */
-        private void reject() {
+        /** Rolls back a commit that cannot be journaled. */
+        private void reject(BrokerError error) {
             rejected = true;
             for (Map.Entry<QueueProxy, QueueBatch> each : batches.entrySet()) {
                 if (each.getKey().queue().options().rejectsOverflow()) {
@@ -409,9 +433,7 @@ public final class LocalTransaction implements Transaction {
             }
             request.release(here.loop, null);
             request.buffer.discard();
-            callback.onFailure(new BrokerError.LimitReached(
-                    "bytes in the record of a transaction", "commit", session.host().name(),
-                    here.journal().maxRecordBytes()));
+            callback.onFailure(error);
         }
 
         /** Journals the commit; returns false if the journal is full or the commit was rejected. */
@@ -444,7 +466,9 @@ public final class LocalTransaction implements Transaction {
                 return true;
             }
             if (!journal.fits(published, accepted)) {
-                reject();
+                reject(new BrokerError.LimitReached(
+                        "bytes in the record of a transaction", "commit", session.host().name(),
+                        journal.maxRecordBytes()));
                 return false;
             }
             long position = journal.commit(published, accepted);
@@ -485,6 +509,7 @@ public final class LocalTransaction implements Transaction {
                 done.addPending();
                 proxy.run(here.loop, () -> {
                     proxy.queue().enqueuePromised(messages, reserved);
+                    proxy.home().memory.holders().onEnqueued(proxy.queue());
                     done.succeed(proxy.home().loop);
                 });
             }

@@ -75,6 +75,15 @@ final class PendingPublish implements CommittedMessage {
         return metadata.sizeBytes();
     }
 
+    /** The memory that it needs unless it is paged out, including the queue entries that the commit creates. */
+    long residentBytes() {
+        return sizeBytes() + (route.size() - 1L) * Message.ENTRY_BYTES;
+    }
+
+    boolean hasRecord() {
+        return message == null || bodyPosition != BrokerJournal.NONE;
+    }
+
     boolean isJournaled() {
         return durable && route.isJournaled();
     }

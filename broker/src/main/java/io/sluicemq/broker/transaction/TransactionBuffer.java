@@ -6,6 +6,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.memory.MemoryBudget;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 
 /**
  * The uncommitted messages of one transaction. They are paged out to the journal as the transaction grows. A transaction
@@ -24,15 +25,21 @@ final class TransactionBuffer {
     private static final int TARGET_BYTES = 16;
     /** Memory up to which a transaction is exempt from the shared limit, so that large ones cannot make it fail. */
     private static final long EXEMPT_BYTES = 256L << 10;
+    /** A commit is applied in one loop iteration, so its work must be bounded however large the heap is. */
+    private static final long MAX_QUEUE_ENTRIES = 2_000_000;
 
     private final LocalTransaction.Owner session;
     private final LoopContext here;
     private List<PendingPublish> publishes = new ArrayList<>();
+    private final List<Runnable> retained = new ArrayList<>(0);
+    /** Fails the commit while it waits for the journal; otherwise null. */
+    private Consumer<BrokerError> abortCommit;
+    private long queueEntries;
     private long sizeBytes;
     private int largestBytes;
     private long memoryBytes;
     private long largeMemoryBytes;
-    /** This transaction's part of {@link MemoryBudget#transactionBytes}. */
+    /** This transaction's part of {@link MemoryBudget#unpageableTransactionBytes}. */
     private long sharedBytes;
     private int nextToPage;
     /** The size of the messages from {@link #nextToPage} onwards. */
@@ -51,15 +58,38 @@ final class TransactionBuffer {
             here.counters.refusedByPolicy++;
             return;
         }
-        int bytes = publish.sizeBytes();
         publishes.add(publish);
-        sizeBytes += bytes;
-        pageableBytes += bytes;
-        largestBytes = Math.max(largestBytes, bytes);
-        adjustMemory(bytes, MemoryBudget.largePart(bytes));
+        queueEntries += publish.route.size();
+        pageableBytes += publish.residentBytes();
+        grow(publish.sizeBytes(), publish.residentBytes());
+        pageOutExcess();
+    }
+
+    /** Charges a message that {@code onCommitted} references and that cannot be paged out. */
+    void retain(int bytes, Runnable onCommitted) {
+        if (failure == null) {
+            retained.add(onCommitted);
+            grow(bytes, bytes);
+        }
+    }
+
+    private void grow(int messageBytes, long residentBytes) {
+        if (sizeBytes == 0) {
+            session.transactions().add(this);
+        }
+        sizeBytes += messageBytes;
+        largestBytes = Math.max(largestBytes, messageBytes);
+        adjustMemory(residentBytes, MemoryBudget.largePart(messageBytes));
         if (!session.isAdmin()) { // admin operations bound their own batches
             enforceLimits();
         }
+    }
+
+    long journalBytes() {
+        return publishes.stream().filter(PendingPublish::hasRecord).mapToLong(PendingPublish::sizeBytes).sum();
+    }
+
+    void pageOutExcess() {
         if (!awaitingJournal && pageableBytes > maxResidentBytes() && !pageOut()) {
             // A parked write pauses the producer until the journal has caught up.
             awaitingJournal = true;
@@ -88,12 +118,12 @@ final class TransactionBuffer {
                 return false;
             }
             nextToPage++;
-            pageableBytes -= bytes;
+            pageableBytes -= publish.residentBytes();
             if (fits) {
                 here.counters.pagedOut++;
                 here.counters.pagedOutBytes += bytes;
                 long remaining = PAGED_BYTES + (long) TARGET_BYTES * publish.route.size();
-                adjustMemory(remaining - bytes, -MemoryBudget.largePart(bytes));
+                adjustMemory(remaining - publish.residentBytes(), -MemoryBudget.largePart(bytes));
             }
         }
         return true;
@@ -111,19 +141,39 @@ final class TransactionBuffer {
             fail("bytes in a transaction", "limits.max-transaction-size", session.maxTransactionBytes());
             return;
         }
+        if (queueEntries > MAX_QUEUE_ENTRIES) {
+            fail("queue entries in a transaction", "commit", MAX_QUEUE_ENTRIES);
+            return;
+        }
         // As outside a transaction, one message may exceed the memory budget.
         long unpageable = memoryBytes <= EXEMPT_BYTES ? 0 : memoryBytes - (canPage() ? pageableBytes : largestBytes);
         setSharedBytes(unpageable > EXEMPT_BYTES ? unpageable : 0);
         MemoryBudget budget = here.memory.budget();
-        if (sharedBytes > 0 && budget.transactionBytes().sum() > budget.budgetBytes() / 2) {
+        if (sharedBytes > 0 && budget.unpageableTransactionBytes().sum() > budget.budgetBytes() / 2) {
             fail("bytes of memory in open transactions", "limits.message-memory", budget.budgetBytes() / 2);
+        }
+    }
+
+    void onAbort(Consumer<BrokerError> failCommit) {
+        abortCommit = failCommit;
+    }
+
+    /** Fails the transaction, unless it has ended or its commit waits for something other than the journal. */
+    void abort(String resource, String setting, long limit) {
+        if (!sealed || abortCommit != null) {
+            fail(resource, setting, limit);
         }
     }
 
     private void fail(String resource, String setting, long limit) {
         failure = new BrokerError.LimitReached(resource, setting, session.host().name(), limit);
         here.counters.refusedByPolicy += publishes.size();
-        discard();
+        here.metrics.limitExceeded("transaction of " + session + " over the limit of " + limit + " " + resource);
+        if (abortCommit == null) {
+            discard();
+        } else {
+            abortCommit.accept(failure);
+        }
     }
 
     /** Returns the limit that the transaction exceeded, or null. */
@@ -131,7 +181,7 @@ final class TransactionBuffer {
         return failure;
     }
 
-    /** Stops paging and returns the live list of messages. {@link #releaseMemory} or {@link #discard} must follow. */
+    /** Stops paging and returns the live list of messages. {@link #onCommitted} or {@link #discard} must follow. */
     List<PendingPublish> seal() {
         sealed = true;
         return publishes;
@@ -144,7 +194,15 @@ final class TransactionBuffer {
     }
 
     /** Releases the messages' memory; their records now belong to the queues. */
-    void releaseMemory() {
+    void onCommitted() {
+        retained.forEach(Runnable::run);
+        releaseMemory();
+    }
+
+    private void releaseMemory() {
+        session.transactions().remove(this);
+        abortCommit = null;
+        retained.clear();
         publishes = List.of();
         setSharedBytes(0);
         adjustMemory(-memoryBytes, -largeMemoryBytes);
@@ -152,7 +210,7 @@ final class TransactionBuffer {
 
     private void setSharedBytes(long bytes) {
         if (bytes != sharedBytes) {
-            here.memory.budget().transactionBytes().add(bytes - sharedBytes);
+            here.memory.budget().unpageableTransactionBytes().add(bytes - sharedBytes);
             sharedBytes = bytes;
         }
     }
@@ -160,6 +218,6 @@ final class TransactionBuffer {
     private void adjustMemory(long deltaBytes, long largeDeltaBytes) {
         memoryBytes += deltaBytes;
         largeMemoryBytes += largeDeltaBytes;
-        here.memory.adjust(deltaBytes, largeDeltaBytes);
+        session.transactions().adjustMemory(deltaBytes, largeDeltaBytes);
     }
 }

@@ -4,6 +4,7 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static io.sluicemq.broker.engine.TestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.BrokerSession.Transaction;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.admin.ResourceHolderView;
@@ -14,11 +15,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A resource alarm blocks only the producers that need the exhausted resource. */
 class AlarmIsolationTest {
 
-    private static final int BUDGET = 1 << 20;
+    private static final int BUDGET = 2 << 20;
 
     private final JournaledTestBroker broker =
             JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(BUDGET));
@@ -60,7 +63,7 @@ class AlarmIsolationTest {
         broker.advanceMillis(20);
         assertThat(bystander.lowCalls).isZero();
         assertThat(isBlocked(producer)).isTrue();
-        assertThat(broker.messageBytes()).isLessThan(BUDGET + BUDGET / 4);
+        assertThat(broker.messageBytes()).isLessThan(BUDGET);
     }
 
     @Test
@@ -102,7 +105,7 @@ class AlarmIsolationTest {
 
     @Test
     void shouldBlockAConnectionThatBuffersAndAllProducersAboveTheReserve() {
-        producer.does(() -> producer.client.addBufferedBytes(BUDGET + 1));
+        producer.does(() -> producer.client.addBufferedBytes(BUDGET * 85L / 100));
         assertOnlyTheProducerIsBlocked();
 
         producer.does(() -> producer.client.addBufferedBytes(BUDGET / 4));
@@ -124,15 +127,97 @@ class AlarmIsolationTest {
         assertThat(holders()).isEmpty();
         producer.does(() -> producer.client.addBufferedBytes(BUDGET + 1));
         assertThat(holders()).containsExactly(
-                "connection test (1 MiB, 1048577 bytes buffered, 0 in transactions)",
+                "connection test (2 MiB, incomplete or blocked input)",
                 "queue 'own' in vhost '/' (10 KiB, 0 ready, 0 scheduled, 1 unacknowledged, consumers: 1,"
                         + " consumer 'tag' of test holds 1)");
     }
 
     @Test
     void shouldNameTheLargestQueuesOnAFullDisk() {
+        bystander.publishesConfirmed(persistent("", "own", "before the alarm")).result();
         fillDisk();
         assertThat(holders()).singleElement().asString().startsWith("queue 'q'");
+    }
+
+    @Test
+    void shouldKeepTheReserveFromAClientThatFillsOneQueueAfterAnother() {
+        scheduleUntilBlocked(producer, "q");
+        long tomorrow = producer.loop.currentTimeMillis() + TimeUnit.DAYS.toMillis(1);
+        for (int i = 0; i < 40; i++) {
+            TestClient next = broker.connect(i % 2);
+            String queue = "q" + i;
+            next.declaresDurable(queue, Map.of());
+            publishUntilBlocked(next, 50, () -> persistent("", queue, "m").notBefore(tomorrow));
+        }
+        assertOnlyTheProducerIsBlocked();
+    }
+
+    @Test
+    void shouldGrantCreditToAnotherLinkOfTheBlockedSession() {
+        scheduleUntilBlocked(producer, "q");
+        assertThat(new TestCreditLink(producer, "", "q").asks(5, 100)).isZero();
+        assertThat(new TestCreditLink(producer, "", "own").asks(5, 100)).isEqualTo(5);
+    }
+
+    @Test
+    void shouldUnblockAFormerProducerThatPublishesElsewhere() {
+        bystander.publishes(message("", "q", "m"));
+        scheduleUntilBlocked(producer, "q");
+        bystander.does(() -> bystander.client.checkResourceAlarm("", "own"));
+        assertThat(isBlocked(bystander)).isFalse();
+    }
+
+    @Test
+    void shouldPageOutABacklogInsteadOfBlockingItsProducer() {
+        scheduleUntilBlocked(producer, "q");
+        for (int i = 0; i < 200; i++) {
+            bystander.publishesConfirmed(persistent("", "own", "x".repeat(4_000))).result();
+        }
+        assertThat(bystander.lowCalls).isZero();
+    }
+
+    private Transaction fillTransaction(TestClient client, String body) {
+        Transaction transaction = client.loop.call(client.client::beginTransaction);
+        for (int i = 0; i < 10_000 && !isBlocked(client); i++) {
+            client.does(() -> transaction.publish(persistent("", "own", body)));
+        }
+        assertThat(isBlocked(client)).isTrue();
+        return transaction;
+    }
+
+    @Test
+    void shouldRollBackATransactionThatWaitsForItsOwnMemory() {
+        scheduleUntilBlocked(producer, "q");
+        TestClient client = broker.connect(1);
+        Transaction transaction = fillTransaction(client, "m");
+        assertThat(broker.engine.context(1).memory.holders().largestInMemory().getFirst().description())
+                .startsWith("transactions of connection");
+        assertOnlyTheProducerIsBlocked();
+
+        broker.advanceMillis(10_000);
+        assertThat(isBlocked(client)).isFalse();
+        assertThat(client.<Void>asks(transaction::commit).error()).asString().contains("during a memory alarm");
+        assertThat(broker.engine.context(0).memory.budget().transactionBytes().sum()).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldRollBackATransactionThatFillsTheDisk(boolean committing) {
+        broker.disk.setCapacityBytes(broker.disk.usedBytes() + (600 << 10));
+        Transaction transaction = fillTransaction(producer, "x".repeat(4_000));
+        assertThat(broker.engine.context(0).memory.holders().largestOnDisk().getFirst().description())
+                .startsWith("transactions of connection");
+        if (!committing) {
+            broker.advanceMillis(10_000);
+        }
+        TestBroker.RecordingCallback<Void> commit = producer.asks(transaction::commit);
+        for (int i = 0; i < 15; i++) {
+            broker.advanceMillis(1_000);
+        }
+        assertThat(commit.error()).asString().contains("during a disk alarm");
+        assertThat(isBlocked(producer)).isFalse();
+        assertThat(broker.retainedRecords()).isZero();
+        producer.publishesConfirmed(persistent("", "own", "m")).result();
     }
 
     private void fillDisk() {

@@ -56,8 +56,8 @@ class LargeMessageMemoryTest {
     void shouldNotBlockForOneMessageLargerThanTheBudget() {
         client.publishes(message("", "large", LARGE));
         assertThat(client.lowCalls).isZero();
-        // 11 MiB less half the budget, plus 8 messages of just over 0.5 MiB, exceeds 10 MiB.
-        assertThat(smallOnesUntilHeld()).isEqualTo(8);
+        // 11 MiB less half the budget, plus 4 messages of just over 0.5 MiB, exceeds the threshold of 8 MiB.
+        assertThat(smallOnesUntilHeld()).isEqualTo(4);
     }
 
     @Test
@@ -65,16 +65,16 @@ class LargeMessageMemoryTest {
         TestConsumer consumer = consumes(false);
         client.publishes(message("", "large", LARGE));
         assertThat(consumer.deliveries).hasSize(1);
-        assertThat(smallOnesUntilHeld()).isEqualTo(8);
+        assertThat(smallOnesUntilHeld()).isEqualTo(4);
     }
 
     @Test
     void shouldNotBlockWhileAPreSettledLargeMessageIsInFlight() {
         TestConsumer consumer = consumes(true);
         client.publishes(message("", "large", LARGE));
-        assertThat(smallOnesUntilHeld()).isEqualTo(8);
+        assertThat(smallOnesUntilHeld()).isEqualTo(4);
         client.does(() -> consumer.port.written(consumer.deliveries.getFirst().windowBytes()));
-        assertThat(smallOnesUntilHeld()).isEqualTo(20);
+        assertThat(smallOnesUntilHeld()).isEqualTo(16);
     }
 
     @Test
@@ -96,7 +96,7 @@ class LargeMessageMemoryTest {
             client.publishes(message("", "large", "x".repeat(MIB)));
             count++;
         }
-        assertThat(count).isEqualTo(10);
+        assertThat(count).isEqualTo(8);
     }
 
     @Test
@@ -113,36 +113,36 @@ class LargeMessageMemoryTest {
     void shouldUnchargeALargeMessageHoweverItIsRemoved() {
         client.publishes(message("", "large", LARGE));
         purge("large");
-        assertThat(smallOnesUntilHeld()).as("purged").isEqualTo(20);
+        assertThat(smallOnesUntilHeld()).as("purged").isEqualTo(16);
 
         client.binds("amq.fanout", "large");
         client.binds("amq.fanout", "other");
         client.publishes(message("amq.fanout", "", LARGE));
         purge("large");
-        assertThat(smallOnesUntilHeld()).as("still in a second queue").isEqualTo(8);
+        assertThat(smallOnesUntilHeld()).as("still in a second queue").isEqualTo(4);
         purge("other");
-        assertThat(smallOnesUntilHeld()).as("purged in two queues").isEqualTo(20);
+        assertThat(smallOnesUntilHeld()).as("purged in two queues").isEqualTo(16);
 
         BrokerSession.Transaction[] work = new BrokerSession.Transaction[1];
         client.does(() -> {
             work[0] = client.client.beginTransaction();
             work[0].publish(message("", "large", LARGE));
         });
-        assertThat(smallOnesUntilHeld()).as("in a transaction").isEqualTo(8);
+        assertThat(smallOnesUntilHeld()).as("in a transaction").isEqualTo(4);
         client.<Void>asks(reply -> work[0].commit(reply)).result();
-        assertThat(smallOnesUntilHeld()).as("committed").isEqualTo(8);
+        assertThat(smallOnesUntilHeld()).as("committed").isEqualTo(4);
         TestConsumer consumer = consumes(false);
         consumer.settles(0, Delivery.Outcome.ACCEPTED);
-        assertThat(smallOnesUntilHeld()).as("accepted").isEqualTo(20);
+        assertThat(smallOnesUntilHeld()).as("accepted").isEqualTo(16);
 
         client.does(() -> consumer.port.written(consumer.deliveries.getFirst().windowBytes()));
         client.publishes(message("", "large", LARGE));
         consumer.settles(1, Delivery.Outcome.REJECTED);
-        assertThat(smallOnesUntilHeld()).as("rejected").isEqualTo(20);
+        assertThat(smallOnesUntilHeld()).as("rejected").isEqualTo(16);
 
         client.does(() -> work[0].publish(message("", "other", LARGE)));
         client.does(work[0]::rollback);
-        assertThat(smallOnesUntilHeld()).as("rolled back").isEqualTo(20);
+        assertThat(smallOnesUntilHeld()).as("rolled back").isEqualTo(16);
         assertThat(broker.counters().messageBytes()).isZero();
     }
 }

@@ -13,6 +13,7 @@ import io.sluicemq.broker.capacity.AddressSettings.Rule;
 import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
@@ -171,6 +172,38 @@ class LargeTransactionTest {
         assertThat(commit().error()).isEqualTo(
                 new BrokerError.LimitReached("bytes in a transaction", "limits.max-transaction-size", "/", 100_000));
         assertThat(broker.counters().refusedByPolicy()).isEqualTo(COUNT);
+    }
+
+    @Test
+    void shouldLimitTheMessagesThatAreRetainedForTheCommit() {
+        begin(SETUP);
+        List<Message> returned = new ArrayList<>();
+        Message message = TestBroker.message("", "nowhere", PADDING);
+        for (int i = 0; i < COUNT; i++) {
+            client.does(() -> transaction.retain(message, returned::add));
+        }
+        assertThat(commit().error()).isInstanceOf(BrokerError.LimitReached.class);
+        client.does(() -> transaction.retain(message, returned::add));
+        assertThat(broker.messageBytes()).isEqualTo(message.sizeBytes());
+        commit().result();
+        assertThat(returned).containsExactly(message);
+        assertThat(broker.messageBytes()).isZero();
+    }
+
+    @Test
+    void shouldLimitTheQueueEntriesOfOneCommit() {
+        client = new TestBroker(1, 1L << 40).connect(0);
+        for (int i = 0; i < 200; i++) {
+            client.declares("q" + i, Map.of());
+            client.binds("amq.fanout", "q" + i);
+        }
+        client.does(() -> {
+            transaction = client.client.beginTransaction();
+            for (int i = 0; i <= 10_000; i++) {
+                transaction.publish(TestBroker.message("amq.fanout", "", "m"));
+            }
+        });
+        assertThat(commit().error()).asString().contains("queue entries in a transaction");
     }
 
     @Test

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 class MemoryBudgetTest {
 
-    private static final String LARGE = "x".repeat(300_000);
+    private static final String LARGE = "x".repeat(230_000);
 
     private final TestBroker broker = new TestBroker(2, 1 << 20);
     private final TestClient client = broker.connect(1);
@@ -30,9 +30,9 @@ class MemoryBudgetTest {
             broker.loops.advance(TimeUnit.MILLISECONDS.toNanos(250));
             purge();
             assertThat(log.messages(Level.INFO)).containsExactly(
-                    "Memory alarm raised; producers are blocked. Message memory exceeds the budget of 1 MiB;"
-                            + " largest holders: queue 'large' in vhost '/'"
-                            + " (1 MiB, 4 ready, 0 scheduled, 0 unacknowledged, consumers: 0)",
+                    "Memory alarm raised; producers are blocked. Message memory exceeds 80% of the budget"
+                            + " of 1 MiB; largest holders: queue 'large' in vhost '/'"
+                            + " (899 KiB, 4 ready, 0 scheduled, 0 unacknowledged, consumers: 0)",
                     "Memory alarm cleared; producers resume. Usage: 0 MiB, blocked for 250 ms");
         }
     }
@@ -80,7 +80,7 @@ class MemoryBudgetTest {
         fill();
         broker.loops.advance(TimeUnit.MILLISECONDS.toNanos(250));
         assertThat(shortage()).contains(new ResourceAlarm(
-                "message memory exceeds the budget of 1 MiB", 250, "producers of the largest holders"));
+                "message memory exceeds 80% of the budget of 1 MiB", 250, "producers of the largest holders"));
 
         purge();
         assertThat(shortage()).isEmpty();

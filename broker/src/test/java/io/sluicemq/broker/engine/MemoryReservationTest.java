@@ -52,7 +52,7 @@ class MemoryReservationTest {
     }
 
     @Test
-    void shouldGrantNothingDuringAMemoryAlarm() {
+    void shouldGrantNothingAboveTheBudget() {
         TestBroker.TestClient holder = broker.connect(1);
         holder.does(() -> holder.client.addBufferedBytes(BUDGET + 1));
         asks(2, "late", 10);
@@ -62,10 +62,22 @@ class MemoryReservationTest {
     }
 
     @Test
+    void shouldGrantTheReserveDuringAMemoryAlarm() {
+        TestBroker.TestClient holder = broker.connect(1);
+        holder.does(() -> holder.client.addBufferedBytes(85 << 20));
+        Reservation first = asks(2, "first", 10);
+        asks(2, "second", 10);
+        assertThat(granted).containsExactly("first");
+        first.release();
+        assertThat(granted).containsExactly("first", "second");
+    }
+
+    @Test
     void shouldNotifyAClientOfAMemoryAlarmImmediately() {
         TestBroker.TestClient holder = broker.connect(1);
-        holder.does(() -> holder.client.addBufferedBytes(BUDGET + BUDGET / 4 + 1));
+        holder.does(() -> holder.client.addBufferedBytes(BUDGET + 1));
         assertThat(broker.connect(1).lowCalls).isEqualTo(1);
+        holder.does(() -> holder.client.addBufferedBytes(-BUDGET));
         assertThat(holder.client.fairShareBytes()).isEqualTo(BUDGET / 8 / 3 / 2);
     }
 }

@@ -58,7 +58,8 @@ final class BlockedProducerReport {
      * @param address the publish target; null for any address in the virtual host
      */
     static String blockedReason(AddressReport report, String virtualHost, String address) {
-        if (report.alarm() != null) {
+        // An alarm blocks only some producers, so an address that is known to block takes precedence.
+        if (report.alarm() != null && report.alarm().blocksAllProducers()) {
             return report.alarm().reason();
         }
         return report.addresses().stream()
@@ -70,7 +71,7 @@ final class BlockedProducerReport {
                 .findFirst()
                 .map(state -> state.kind() + " " + state.address() + " is full: " + usageAtLimit(state) + ", policy "
                         + state.limits().policy())
-                .orElse("");
+                .orElse(report.alarm() == null ? "" : report.alarm().reason());
     }
 
     private static String usageAtLimit(AddressView state) {

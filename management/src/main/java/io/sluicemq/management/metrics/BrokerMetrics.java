@@ -7,6 +7,7 @@ import static io.sluicemq.management.metrics.MetricDefinition.histogram;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -124,6 +125,8 @@ final class BrokerMetrics {
     private static List<MetricDefinition> memory() {
         return List.of(
                 gauge("sluicemq_memory_used_bytes", "Memory used by messages.", count("messageBytes")),
+                gauge("sluicemq_transaction_memory_bytes", "Message memory used by uncommitted transactions.",
+                        single(data -> data.broker().transactionBytes())),
                 gauge("sluicemq_memory_limit_bytes", "Memory limit for messages.",
                         single(data -> data.broker().memoryLimitBytes())),
                 gauge("sluicemq_topology_used_bytes", "Estimated memory used by queues, exchanges and bindings.",
@@ -132,6 +135,9 @@ final class BrokerMetrics {
                         single(data -> data.broker().topologyLimitBytes())),
                 gauge("sluicemq_resource_alarm", "1 while a memory or disk alarm blocks producers, else 0.",
                         single(data -> data.broker().resourceAlarm().isPresent() ? 1 : 0)),
+                gauge("sluicemq_resource_alarm_all_producers", "1 while an alarm blocks all producers, else 0.",
+                        single(data -> data.broker().resourceAlarm().filter(ResourceAlarmView::blocksAllProducers)
+                                .isPresent() ? 1 : 0)),
                 counter("sluicemq_resource_alarm_seconds_total", "Total duration of resource alarms.",
                         single(data -> data.broker().resourceAlarmNanos() / NANOS)),
                 counter("sluicemq_page_outs_total", "Messages paged out to the journal.", count("pagedOut")),

@@ -84,7 +84,7 @@ public final class LimitConfigKeys {
     public static final Option<Long> MESSAGE_MEMORY = Option.of(
             "message-memory",
             OptionType.sizeOrPercentOf(LimitConfigKeys::maxHeap, "the heap"),
-            "Maximum memory used by messages. Above it producers are blocked; consumers are never blocked.")
+            "Maximum memory used by messages. From 80% of it, the producers of the largest queues are blocked.")
             .atLeast(1L << 20)
             .defaultsTo(
                     () -> OptionType.percentOf(maxHeap(), DEFAULT_MESSAGE_MEMORY_PERCENT),

@@ -119,7 +119,7 @@ class HealthEndpointIT {
             assertThat(scrape.value("sluicemq_resource_alarm")).isEqualTo(1);
             assertThat(scrape.value("sluicemq_resource_alarm_seconds_total")).isPositive();
             assertThat(scrape.value("sluicemq_memory_used_bytes"))
-                    .isGreaterThan(scrape.value("sluicemq_memory_limit_bytes"));
+                    .isGreaterThan(0.8 * scrape.value("sluicemq_memory_limit_bytes"));
 
             Channel consumer = consuming.createChannel();
             int taken = 0;

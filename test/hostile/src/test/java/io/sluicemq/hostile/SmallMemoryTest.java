@@ -251,6 +251,8 @@ class SmallMemoryTest {
         Amqp091HostileClient last = peer(0);
         last.send(RawFrames.queueDeclare(1, "last", none -> {}));
         last.expect(1, 50, 11);
+        // The alarm blocks only the producers of the large queue.
+        last.send(RawFrames.message(1, "", "q", new byte[1], 100));
         last.send(many(RawFrames.message(1, "", "last", new byte[10_000], 100_000), 100));
         last.shutdownOutput();
         broker.stats();

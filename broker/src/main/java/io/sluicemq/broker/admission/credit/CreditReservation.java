@@ -54,8 +54,10 @@ public final class CreditReservation implements ProducerCredits {
         /** Routes by exchange and key only, ignoring filters and permissions. */
         RoutingResult routeFor(Message probe);
 
-        /** Applies the resource alarms to a publish to this destination; returns whether the session is blocked. */
-        boolean isBlockedByAlarm(String exchange, String routingKey);
+        boolean isResourceAlarmActive();
+
+        /** Returns whether a resource alarm blocks such a publish, and if so notifies the session's listener. */
+        boolean isBlockedByAlarm(RoutingResult route);
 
         void closed(CreditReservation credit);
     }
@@ -107,6 +109,8 @@ public final class CreditReservation implements ProducerCredits {
     private boolean timedOut;
 
     private long blockedSinceNanos;
+    /** The route of the latest message, which may depend on its headers or subject. */
+    private RoutingResult latestRoute = RoutingResult.EMPTY;
     private boolean closed;
 
     public CreditReservation(
@@ -389,10 +393,20 @@ public final class CreditReservation implements ProducerCredits {
 
     // ---- acquiring credit
 
+    public void onRouted(RoutingResult actual) {
+        latestRoute = actual;
+    }
+
+    @Override
+    public boolean isBlockedByAlarm() {
+        return session.isResourceAlarmActive()
+                && (session.isBlockedByAlarm(latestRoute) || session.isBlockedByAlarm(session.routeFor(probe)));
+    }
+
     /** Grants as much of the request as fits, or waits for capacity. */
     private void tryAcquire() {
         retryAt = NEVER;
-        if (session.isBlockedByAlarm(probe.exchange(), probe.routingKey())) {
+        if (isBlockedByAlarm()) {
             registry.awaitResources(this);
             return;
         }

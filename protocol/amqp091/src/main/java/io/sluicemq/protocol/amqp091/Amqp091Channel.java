@@ -179,6 +179,7 @@ final class Amqp091Channel {
         }
         if (mustWait()) {
             park(new ParkedFrame.Header(bodySize, properties));
+            connection.onHeaderParked(bodySize);
         } else {
             publishHandler.onHeader(bodySize, properties);
         }

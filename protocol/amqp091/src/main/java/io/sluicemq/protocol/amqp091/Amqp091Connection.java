@@ -469,6 +469,13 @@ final class Amqp091Connection implements ProtocolEngine, SessionListener, FrameH
         }
     }
 
+    /** Pauses before a body that would exceed the limit, or each blocked connection would overshoot by a frame. */
+    void onHeaderParked(long bodyBytes) {
+        if (blocksPublishes() && bodyBytes > parkedLimit() - parkedBytes) {
+            pauses.add(Reason.PARKED);
+        }
+    }
+
     void onFrameUnparked(int bytes) {
         parkedBytes -= bytes;
         if (parkedBytes <= parkedLimit() / 2) {

@@ -38,7 +38,7 @@ final class ChannelTransaction {
 
     /** Records an unroutable mandatory message. */
     void returnAtCommit(Message message) {
-        unroutable.add(message);
+        transaction.retain(message, unroutable::add);
     }
 
     /** Adds a delivery to the group that the next {@link #settle} call applies to. */

@@ -24,6 +24,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 
 /**
  * A broker with one session, driven by the test. Records publishes; the test completes requests and sends deliveries.
@@ -415,6 +416,11 @@ final class StubBrokerSession implements Broker, BrokerSession {
         @Override
         public void settle(List<Delivery> deliveries, Delivery.Outcome outcome) {
             deliveries.forEach(each -> ends.put(each, outcome));
+        }
+
+        @Override
+        public void retain(Message message, Consumer<Message> onCommitted) {
+            onCommitted.accept(message);
         }
 
         @Override

@@ -76,6 +76,13 @@ final class Amqp10TransactionRegistry {
         return found == null || found.discharge != null ? null : found;
     }
 
+    /** Returns whether an open transaction has outcomes for deliveries of this session. */
+    boolean hasAcknowledgements(Amqp10Session session) {
+        return open.values().stream()
+                .flatMap(each -> each.retired.keySet().stream())
+                .anyMatch(link -> link.session() == session);
+    }
+
     /** Rolls back the transactions of a detached coordinator link (part 4, §4.4.2). */
     void end(TransactionCoordinatorLink coordinator) {
         for (Transaction each : List.copyOf(open.values())) {
@@ -205,8 +212,11 @@ final class Amqp10TransactionRegistry {
         /** Adds an outcome. On commit, {@code state} is echoed to the receiver unless it has settled the delivery. */
         void retire(OutgoingDelivery sent, Outcome outcome, DeliveryState state, boolean settled) {
             connection.addMemoryBytes(RETIRED_BYTES);
-            retired.computeIfAbsent(sent.link(), link -> new ArrayList<>())
-                    .add(new Retired(retirements++, sent, outcome, state, settled));
+            List<Retired> ofLink = retired.computeIfAbsent(sent.link(), link -> new ArrayList<>());
+            ofLink.add(new Retired(retirements++, sent, outcome, state, settled));
+            if (ofLink.size() == 1) {
+                sent.link().session().replenishCredit();
+            }
         }
 
         void rollBack() {

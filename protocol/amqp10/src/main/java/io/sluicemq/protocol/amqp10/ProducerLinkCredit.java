@@ -84,8 +84,14 @@ final class ProducerLinkCredit {
 
     /** Tops up the credit once half of it is used, unless the producer is blocked or throttled. */
     void replenish() {
-        if (!link.canGrantCredit() || throttled || connection().resourcesLow()) {
+        if (!link.canGrantCredit() || throttled) {
             return;
+        }
+        if (connection().resourcesLow() && (credits == null || credits.isBlockedByAlarm())) {
+            revoke();
+            if (credits == null) {
+                return;
+            }
         }
         int target = targetCredit();
         if (credit > target / 2) {
@@ -99,6 +105,25 @@ final class ProducerLinkCredit {
             int granted = credits.request(target - credit, estimateBytes);
             if (granted > 0) {
                 grant(granted);
+            }
+        }
+        if (isWaiting()
+                && producer.parkedMessages() == 0
+                && connection().transactions().hasAcknowledgements(link.session())
+                && !credits.isBlockedByAlarm()) {
+            // The commit may free the capacity that this link waits for. A message outside the transaction is parked.
+            grant(1);
+        }
+    }
+
+    /** Credit counts messages of any size, so the unused credit of blocked links could exhaust memory. */
+    private void revoke() {
+        int unused = credit;
+        if (unused > 0) {
+            credit = 0;
+            sendFlow();
+            if (credits != null) {
+                credits.release(unused);
             }
         }
     }

@@ -1,0 +1,89 @@
+package io.sluicemq.broker.transaction;
+
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.LoopContext;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+
+/** The memory and journal space that one session's uncommitted messages hold. Owned by the session's loop. */
+@LoopOwned
+public final class SessionTransactions {
+
+    /** Transactions that together hold less than this fraction of the budget do not sustain a memory alarm. */
+    private static final int SIGNIFICANT_BUDGET_DIVISOR = 16;
+
+    private final LoopContext here;
+    private final Runnable onWithinShare;
+    private final Set<TransactionBuffer> buffers = new LinkedHashSet<>(0);
+    private long memoryBytes;
+    private long largeMemoryBytes;
+
+    /** @param onWithinShare runs when a release ends {@link #exceedsMemoryShare} */
+    public SessionTransactions(LoopContext here, Runnable onWithinShare) {
+        this.here = here;
+        this.onWithinShare = onWithinShare;
+    }
+
+    void add(TransactionBuffer buffer) {
+        buffers.add(buffer);
+    }
+
+    void remove(TransactionBuffer buffer) {
+        buffers.remove(buffer);
+    }
+
+    void adjustMemory(long deltaBytes, long largeDeltaBytes) {
+        boolean exceeded = exceedsMemoryShare();
+        memoryBytes += deltaBytes;
+        largeMemoryBytes += largeDeltaBytes;
+        if (exceeded && !exceedsMemoryShare()) {
+            onWithinShare.run();
+        }
+        here.memory.budget().transactionBytes().add(deltaBytes);
+        here.memory.adjust(deltaBytes, largeDeltaBytes);
+    }
+
+    /** Returns the number of transactions that contain messages. */
+    public int count() {
+        return buffers.size();
+    }
+
+    public long memoryBytes() {
+        return memoryBytes;
+    }
+
+    /** Returns the size of the uncommitted messages in the journal. */
+    public long journalBytes() {
+        return buffers.stream().mapToLong(TransactionBuffer::journalBytes).sum();
+    }
+
+    /** Returns whether a memory alarm is active and these transactions are among its largest holders. */
+    public boolean exceedsMemoryShare() {
+        return here.alarms.hasMemoryAlarm()
+                && memoryBytes - largeMemoryBytes > here.memory.holders().transactionShareBytes();
+    }
+
+    /** Pages out the transactions that grew while more memory was available. */
+    public void pageOut() {
+        List.copyOf(buffers).forEach(TransactionBuffer::pageOutExcess);
+    }
+
+    /** Rolls back the transactions that hold the resource of an active alarm. Their commits fail. */
+    public void abortHolders() {
+        long budgetBytes = here.memory.budget().budgetBytes();
+        boolean holdsMemory = exceedsMemoryShare()
+                || (here.alarms.hasMemoryAlarm()
+                        && here.memory.budget().transactionBytes().sum() > budgetBytes / SIGNIFICANT_BUDGET_DIVISOR);
+        for (TransactionBuffer buffer : List.copyOf(buffers)) {
+            if (here.alarms.hasDiskAlarm() && buffer.journalBytes() > 0) {
+                buffer.abort("bytes in a transaction during a disk alarm", "storage", buffer.journalBytes());
+            } else if (holdsMemory) {
+                buffer.abort(
+                        "bytes in transactions during a memory alarm",
+                        "limits.message-memory",
+                        here.memory.holders().transactionShareBytes());
+            }
+        }
+    }
+}
