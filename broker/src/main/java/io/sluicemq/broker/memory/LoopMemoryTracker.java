@@ -138,7 +138,7 @@ public final class LoopMemoryTracker {
 
     /** The same limit without its minimum. During an alarm, a queue pages out before its producers are blocked. */
     public long maxResidentBytesWhenLow() {
-        return Math.min(residentShareBytes(), alarms.hasMemoryAlarm() ? holders.shareBytes() / 2 : Long.MAX_VALUE);
+        return Math.min(residentShareBytes(), holders.maxResidentBytes());
     }
 
     /** All queues together use at most a quarter of the budget. */

@@ -77,11 +77,12 @@ public final class MemoryHolderTracker {
             alarm = active;
             if (scanTimer != null) {
                 scanTimer.cancel();
+                scanTimer = null;
             }
-            scan();
-        } else {
-            onUsageChanged();
+            scannedShareBytes = Long.MAX_VALUE;
+            markQueues(alarm ? shareBytes() : Long.MAX_VALUE);
         }
+        onUsageChanged();
     }
 
     void onUsageChanged() {
@@ -102,14 +103,18 @@ public final class MemoryHolderTracker {
         mark(queue, false);
     }
 
-    private void scan() {
-        scanTimer = null;
-        long share = alarm ? shareBytes() : Long.MAX_VALUE;
+    private void markQueues(long share) {
         for (Queue queue : queues) {
             // An empty queue may keep an allocated index, which no consumer could release.
             long held = queue.account().usedMessages() == 0 ? 0 : queue.memoryBytes();
             mark(queue, held + queue.presettledBytes() > share);
         }
+    }
+
+    private void scan() {
+        scanTimer = null;
+        long share = shareBytes();
+        markQueues(share);
         if (share < scannedShareBytes) {
             loop.execute(pageOut);
         }
@@ -120,8 +125,16 @@ public final class MemoryHolderTracker {
         stepsChanged = false;
     }
 
+    /**
+     * Queues page out above this size, before their producers are blocked. It applies from an alarm's first scan, so
+     * that a burst pages out only the largest queues.
+     */
+    long maxResidentBytes() {
+        return scannedShareBytes / 2;
+    }
+
     /** The memory that one queue may hold during an alarm. */
-    long shareBytes() {
+    private long shareBytes() {
         long share = Math.min(
                 budget.budgetBytes() / MAX_SHARE_DIVISOR, budget.bytesPerLoop() / 2 / Math.max(1, queues.size()));
         return Math.max(MIN_SHARE_BYTES, scaleToReserve(share));

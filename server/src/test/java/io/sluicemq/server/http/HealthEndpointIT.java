@@ -120,6 +120,14 @@ class HealthEndpointIT {
             assertThat(scrape.value("sluicemq_resource_alarm_seconds_total")).isPositive();
             assertThat(scrape.value("sluicemq_memory_used_bytes"))
                     .isGreaterThan(0.8 * scrape.value("sluicemq_memory_limit_bytes"));
+            assertThat(scrape.value("sluicemq_resource_alarm_all_producers")).isZero();
+            try (HttpTestClient admin = new HttpTestClient(broker)) {
+                String path = "/api/exchanges/%2F/amq.default/publish";
+                String start = "{\"payload_encoding\":\"string\",\"properties\":{},\"payload\":\"m\",\"routing_key\":";
+                admin.put("/api/queues/%2F/own", "{}");
+                assertThat(admin.post(path, start + "\"own\"}").status()).isEqualTo(200);
+                assertThat(admin.post(path, start + "\"q\"}").reason()).contains("message memory");
+            }
 
             Channel consumer = consuming.createChannel();
             int taken = 0;

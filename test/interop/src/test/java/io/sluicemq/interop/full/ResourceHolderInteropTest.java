@@ -1,0 +1,169 @@
+package io.sluicemq.interop.full;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.server.AddressOptions;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.server.config.LimitConfigKeys;
+import jakarta.jms.JMSException;
+import jakarta.jms.MessageConsumer;
+import jakarta.jms.MessageProducer;
+import jakarta.jms.Queue;
+import jakarta.jms.Session;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.apache.qpid.jms.JmsConnectionFactory;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Large transactions and selective resource alarms, as the standard clients experience them. */
+class ResourceHolderInteropTest {
+
+    private static final long BUDGET = 8 << 20;
+    private static final String BODY = "x".repeat(64 << 10);
+
+    @TempDir
+    Path data;
+
+    private static SluiceMQBuilder smallBroker() {
+        return SluiceMQ.builder()
+                .port(0)
+                .ioThreads(2)
+                .limit(LimitConfigKeys.MESSAGE_MEMORY, BUDGET)
+                .limit(LimitConfigKeys.MAX_TRANSACTION_SIZE, 10L << 20);
+    }
+
+    private static jakarta.jms.Connection connectJms(SluiceMQ broker) throws JMSException {
+        var connection =
+                new JmsConnectionFactory("guest", "guest", "amqp://127.0.0.1:" + broker.amqpPort()).createConnection();
+        connection.start();
+        return connection;
+    }
+
+    private static Connection connect(SluiceMQ broker) throws Exception {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setUri(broker.amqpUri());
+        factory.setAutomaticRecoveryEnabled(false);
+        return factory.newConnection();
+    }
+
+    @Test
+    void shouldCommitMoreThanMemoryAndRefuseMoreThanTheLimitOverJms() throws Exception {
+        try (SluiceMQ broker = smallBroker().data(data).start();
+                var connection = connectJms(broker)) {
+            Session session = connection.createSession(Session.SESSION_TRANSACTED);
+            MessageProducer producer = session.createProducer(session.createQueue("q"));
+            for (int i = 0; i < 170; i++) {
+                producer.send(session.createTextMessage(BODY));
+            }
+            assertThatThrownBy(session::commit).hasMessageContaining("limits.max-transaction-size");
+            for (int i = 0; i < 150; i++) {
+                producer.send(session.createTextMessage(BODY));
+            }
+            session.commit();
+            assertThat(broker.counters().readyMessages()).isEqualTo(150);
+        }
+    }
+
+    @Test
+    void shouldCommitMoreThanMemoryAndRefuseTooManyReturnsOverAmqp091() throws Exception {
+        try (SluiceMQ broker = smallBroker().data(data).start();
+                Connection connection = connect(broker)) {
+            Channel channel = connection.createChannel();
+            channel.queueDeclare("q", true, false, false, null);
+            channel.txSelect();
+            for (int i = 0; i < 150; i++) {
+                channel.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, new byte[64 << 10]);
+            }
+            channel.txCommit();
+            assertThat(channel.messageCount("q")).isEqualTo(150);
+            for (int i = 0; i < 100; i++) {
+                channel.basicPublish("", "nowhere", true, null, new byte[64 << 10]);
+            }
+            assertThatThrownBy(channel::txCommit).cause().hasMessageContaining("memory in open transactions");
+        }
+    }
+
+    @Test
+    void shouldReplaceTheMessagesOfAFullQueueInJmsTransactions() throws Exception {
+        AddressOptions limit = AddressOptions.match("q").maxSizeMessages(3).fullPolicy(AddressFullPolicy.BLOCK);
+        try (SluiceMQ broker = smallBroker().addressSettings(limit).start();
+                var connection = connectJms(broker)) {
+            Session session = connection.createSession(Session.SESSION_TRANSACTED);
+            Queue queue = session.createQueue("q");
+            MessageProducer producer = session.createProducer(queue);
+            for (int i = 0; i < 3; i++) {
+                producer.send(session.createTextMessage("m" + i));
+                session.commit();
+            }
+            MessageConsumer consumer = session.createConsumer(queue);
+            for (int i = 0; i < 6; i++) {
+                assertThat(consumer.receive(30_000).getBody(String.class)).isEqualTo("m" + i);
+                (i % 2 == 0 ? producer : session.createProducer(queue)).send(session.createTextMessage("m" + (i + 3)));
+                session.commit();
+            }
+        }
+    }
+
+    @Test
+    void shouldServeBystandersWhileManyConnectionsAreBlocked() throws Exception {
+        List<Connection> blocked = new ArrayList<>();
+        try (SluiceMQ broker = smallBroker().start();
+                Connection bystander = connect(broker)) {
+            try {
+                for (int i = 0; i < 25; i++) {
+                    blocked.add(connect(broker));
+                    publishUntilBlocked(blocked.getLast());
+                }
+                Channel channel = bystander.createChannel();
+                channel.confirmSelect();
+                channel.basicPublish("", channel.queueDeclare().getQueue(), null, new byte[10]);
+                channel.waitForConfirmsOrDie(30_000);
+                assertThat(broker.counters().messageBytes()).isLessThan(BUDGET);
+                assertJmsRoundTrips(broker);
+            } finally {
+                bystander.createChannel().queueDelete("full");
+                blocked.forEach(Connection::abort);
+            }
+        }
+    }
+
+    private static void publishUntilBlocked(Connection connection) throws Exception {
+        CompletableFuture<String> blocked = new CompletableFuture<>();
+        connection.addBlockedListener(blocked::complete, () -> {});
+        Channel channel = connection.createChannel();
+        channel.queueDeclare("full", false, false, false, null);
+        channel.confirmSelect();
+        while (!blocked.isDone()) {
+            CompletableFuture<Long> confirmed = new CompletableFuture<>();
+            channel.addConfirmListener((tag, multiple) -> confirmed.complete(tag), (tag, multiple) -> {});
+            channel.basicPublish("", "full", null, new byte[100_000]);
+            CompletableFuture.anyOf(confirmed, blocked).get(30, TimeUnit.SECONDS);
+        }
+    }
+
+    /** The connection also has a link to the full queue, which must not block the other link. */
+    private static void assertJmsRoundTrips(SluiceMQ broker) throws JMSException {
+        try (var connection = connectJms(broker)) {
+            Session session = connection.createSession();
+            session.createProducer(session.createQueue("full"));
+            Queue own = session.createQueue("own");
+            MessageProducer producer = session.createProducer(own);
+            MessageConsumer consumer = session.createConsumer(own);
+            for (int size : new int[] {10, 2 << 20, 10, 200_000, 10}) {
+                producer.send(session.createTextMessage("x".repeat(size)));
+                assertThat(consumer.receive(30_000).getBody(String.class)).hasSize(size);
+            }
+        }
+    }
+}
