@@ -38,8 +38,9 @@
     <!-- A fixed timestamp makes the archives reproducible. -->
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <!-- Test JVMs are short-lived: the optimizing compiler costs more CPU time than it saves.
-         A module clears this property to enable it for its integration tests. -->
+         A module whose integration tests need it selects test.jit.optimizing, which inlines less to compile faster. -->
     <test.jit>-XX:TieredStopAtLevel=1</test.jit>
+    <test.jit.optimizing>-XX:FreqInlineSize=35 -XX:MaxInlineLevel=4 -XX:InlineSmallCode=500</test.jit.optimizing>
     <test.module.flags/>
     <!-- Raised in modules that the rest of the build waits for. -->
     <integration.forks>1</integration.forks>

@@ -12,7 +12,7 @@
   <artifactId>sluicemq-security</artifactId>
   <properties>
     <!-- Password hashing needs the optimizing compiler. -->
-    <test.jit/>
+    <test.jit>${test.jit.optimizing}</test.jit>
   </properties>
   <dependencies>
     <dependency>

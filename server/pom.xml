@@ -12,7 +12,7 @@
   <artifactId>sluicemq-server</artifactId>
   <properties>
     <!-- Password hashing needs the optimizing compiler. -->
-    <test.jit/>
+    <test.jit>${test.jit.optimizing}</test.jit>
     <integration.forks>2</integration.forks>
   </properties>
   <dependencies>

@@ -12,7 +12,7 @@
   <artifactId>sluicemq-store</artifactId>
   <properties>
     <!-- The recovery campaigns need the optimizing compiler. -->
-    <test.jit/>
+    <test.jit>${test.jit.optimizing}</test.jit>
   </properties>
   <dependencies>
     <dependency>

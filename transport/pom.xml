@@ -53,7 +53,7 @@
   </dependencies>
   <properties>
     <!-- TLS and bulk transfers need the optimizing compiler. -->
-    <test.jit/>
+    <test.jit>${test.jit.optimizing}</test.jit>
     <test.module.flags>-Dio.netty.leakDetection.level=paranoid</test.module.flags>
   </properties>
 </project>

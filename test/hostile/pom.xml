@@ -12,7 +12,7 @@
   <description>Tests and fuzzers that send malformed and malicious input over sockets.</description>
   <properties>
     <!-- Checking 100 MiB messages needs the optimizing compiler. -->
-    <test.jit/>
+    <test.jit>${test.jit.optimizing}</test.jit>
   </properties>
   <dependencies>
     <dependency>

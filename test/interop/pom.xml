@@ -12,7 +12,7 @@
   <description>Interoperability tests with real clients.</description>
   <properties>
     <!-- Password hashing and TLS need the optimizing compiler. -->
-    <test.jit/>
+    <test.jit>${test.jit.optimizing}</test.jit>
     <qpid-client.version>6.4.0</qpid-client.version>
     <geronimo-jms.version>1.1.1</geronimo-jms.version>
     <!-- Tests run against this broker instead of an embedded one, if set. -->

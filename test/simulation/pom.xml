@@ -12,7 +12,7 @@
   <description>Deterministic simulation of the broker core and journal.</description>
   <properties>
     <!-- Long simulations need the optimizing compiler. -->
-    <test.jit/>
+    <test.jit>${test.jit.optimizing}</test.jit>
   </properties>
   <dependencies>
     <dependency>
