@@ -10,6 +10,11 @@ public interface MessageFormat {
     /** The format's name, such as {@code amqp-0-9-1}. */
     String name();
 
+    /** Returns whether this format can decode header bytes that another broker has sent. */
+    default boolean isValidHeader(byte[] header) {
+        return true;
+    }
+
     /** The application's headers: names and values as plain Java types; empty if there are none. */
     Map<String, @Nullable Object> headers(Message message);
 

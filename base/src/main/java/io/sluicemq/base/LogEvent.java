@@ -259,6 +259,24 @@ public enum LogEvent {
             "Changing a user failed because the users file is invalid. One line is logged per error.",
             "Fix the file or restore a backup."),
 
+    // ---- 8: bridges and federation
+
+    PEER_CONNECTED(8001, Level.INFO, "A bridge or federation connected to another broker.", "None."),
+    PEER_UNAVAILABLE(8002, Level.WARN,
+            "A bridge or federation lost its connection or cannot connect. Messages stay in their queues and the"
+                    + " broker keeps retrying. One line per reason.",
+            "Check the logged reason, the URL, the credentials and the certificates."),
+    FORWARDING_REFUSED(8003, Level.WARN,
+            "One side refused to transfer a queue's messages. The link retries; other queues are unaffected.",
+            "Check that the queue exists on both brokers and has capacity, and that the user has permission."),
+    FORWARDED_MESSAGE_REFUSED(8004, Level.WARN,
+            "The receiving broker refused a message as too large or malformed. The sender dead-letters it, or keeps"
+                    + " and skips it. At most one line per 60 s per queue.",
+            "Raise the receiver's message size limit, or remove the message."),
+    IN_DOUBT_RELEASED(8005, Level.WARN,
+            "In-doubt messages were requeued by an operator, by `in-doubt-timeout` or because their entry was removed.",
+            "Expect duplicates: the other broker may have stored these messages."),
+
     // ---- 9: internal errors
 
     TASK_FAILED(9001, Level.ERROR,
@@ -298,6 +316,7 @@ public enum LogEvent {
         STORE(5, "Store"),
         MANAGEMENT(6, "Management"),
         SECURITY(7, "Security and audit"),
+        LINKS(8, "Bridges and federation"),
         INTERNAL_ERRORS(9, "Internal errors");
 
         private final int digit;

@@ -9,5 +9,5 @@ public interface LinkAdmin {
     CompletableFuture<List<LinkStatus>> status();
 
     /** Makes an entry's in-doubt messages ready again, marked as redelivered, and returns their number. */
-    CompletableFuture<Long> release(String name);
+    CompletableFuture<Long> release(String virtualHost, String name);
 }

@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.AdminPublishRequest;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
+import io.sluicemq.protocol.amqp091.codec.ProtocolFaultException;
 import io.sluicemq.protocol.amqp091.conversion.Amqp091ToPortableConverter;
 import io.sluicemq.protocol.amqp091.conversion.PortableToAmqp091Converter;
 import java.math.BigDecimal;
@@ -28,6 +29,16 @@ public final class Amqp091MessageFormat implements MessageFormat {
     @Override
     public String name() {
         return "amqp-0-9-1";
+    }
+
+    @Override
+    public boolean isValidHeader(byte[] header) {
+        try {
+            BasicProperties.of(header);
+            return true;
+        } catch (ProtocolFaultException e) {
+            return false;
+        }
     }
 
     @Override

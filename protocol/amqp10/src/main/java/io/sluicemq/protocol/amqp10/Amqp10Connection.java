@@ -1,8 +1,6 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.Authenticator;
-import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
@@ -18,7 +16,6 @@ import io.sluicemq.api.connection.DeferredSettlementQueue;
 import io.sluicemq.api.connection.OutputFlushListener;
 import io.sluicemq.api.connection.OutputFlushNotifier;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
@@ -27,6 +24,7 @@ import io.sluicemq.protocol.amqp10.codec.Amqp10FrameWriter;
 import io.sluicemq.protocol.amqp10.codec.ErrorDescriptionTruncator;
 import io.sluicemq.protocol.amqp10.codec.PerformativeCodec;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
+import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.TerminusResolver;
 import java.util.ArrayList;
@@ -35,7 +33,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.Function;
 import org.apache.qpid.protonj2.buffer.ProtonBuffer;
+import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Begin;
 import org.apache.qpid.protonj2.types.transport.Close;
@@ -43,8 +43,6 @@ import org.apache.qpid.protonj2.types.transport.ConnectionError;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Open;
 import org.apache.qpid.protonj2.types.transport.Performative;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * An AMQP 1.0 connection (part 2, §2.4). Dispatches frames to sessions and holds the state they share.
@@ -65,8 +63,6 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         CLOSED
     }
 
-    private static final Logger LOG = LoggerFactory.getLogger(Amqp10Connection.class);
-
     /** Memory limit for a connection's links: enough for about 30,000 small links. */
     private static final long MAX_LINK_BYTES = 32 << 20;
 
@@ -79,7 +75,7 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     private final ResumableLinkRegistry links;
     private final Amqp10FrameReader frames;
     private final PerformativeCodec performatives = new PerformativeCodec();
-    private final Amqp10Handshake handshake;
+    private final ConnectionHandshake handshake;
     private final OutputFlushNotifier windows;
     private final DeferredSettlementQueue lateSettlements;
     private final ConnectionLogger log;
@@ -95,11 +91,13 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     private Loop.Timer timeout;
     private IdleTimeoutMonitor idleMonitor;
     private BrokerSession client;
+    private PeerLinkInitiator initiator;
     private String container;
     private boolean treatsRollbackAsInDoubt;
     private TerminusResolver termini;
     private Amqp10TransactionRegistry transactions;
     private long peerFrameMax = Amqp10FrameReader.MIN_MAX_FRAME_SIZE;
+    /** Indexed by the peer's channel number. */
     private Amqp10Session[] sessions = {};
     private int unreleasedSessions;
     private int peerChannelMax;
@@ -120,16 +118,15 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     private record PostponedBegin(int channel, Begin begin) {}
 
     Amqp10Connection(
-            TransportConnection transport, Broker broker, Authenticator authenticator, Amqp10Options options,
-            ResumableLinkRegistry links,
-            LogRateLimiter handshakeLogLimiter) {
+            TransportConnection transport, Amqp10Options options, ResumableLinkRegistry links, ConnectionLogger log,
+            Function<Amqp10Connection, ConnectionHandshake> handshakes) {
         this.transport = transport;
         this.loop = transport.loop();
         this.options = options;
         this.links = links;
-        this.log = new ConnectionLogger(loop, transport.name(), handshakeLogLimiter, LOG);
+        this.log = log;
         this.frames = new Amqp10FrameReader(Amqp10Handshake.FRAME_MAX);
-        this.handshake = new Amqp10Handshake(this, transport, broker, authenticator, options);
+        this.handshake = handshakes.apply(this);
         this.windows = new OutputFlushNotifier(transport);
         this.lateSettlements = new DeferredSettlementQueue(loop, this::closeClientWhenReleased);
         this.output = new LinkOutputScheduler(transport);
@@ -182,6 +179,23 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
 
     UserPrincipal user() {
         return handshake.user();
+    }
+
+    /** Returns null unless the peer is another broker. */
+    PeerLinkInitiator initiator() {
+        return initiator;
+    }
+
+    void setPeerHandler(PeerConnection.Handler handler) {
+        initiator = new PeerLinkInitiator(this, handler);
+    }
+
+    int channelMax() {
+        return Math.min(peerChannelMax, options.channelMax());
+    }
+
+    String alarmReason() {
+        return alarmReason;
     }
 
     int peerFrameMax() {
@@ -286,8 +300,8 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
             case HANDSHAKE -> {
                 if (performative instanceof Open open) {
                     handshake.open(open);
-                } else if (performative instanceof Close && handshake.connecting()) {
-                    onRemoteClose();
+                } else if (performative instanceof Close close && handshake.connecting()) {
+                    onRemoteClose(close);
                 } else {
                     throw Amqp10Exception.connection(
                             AmqpError.ILLEGAL_STATE, "expected an open frame, received " + name(performative));
@@ -296,11 +310,11 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
             case RUNNING -> {
                 switch (performative) {
                     case Close close -> {
-                        if (close.getError() != null) {
+                        if (close.getError() != null && initiator == null) {
                             log.log(LogEvent.CLIENT_CLOSED_WITH_ERROR, "Client closed the connection with error {}",
                                     close.getError());
                         }
-                        onRemoteClose();
+                        onRemoteClose(close);
                     }
                     case Open open -> throw Amqp10Exception.connection(AmqpError.ILLEGAL_STATE, "duplicate open frame");
                     case Begin begin -> begin(channel, begin);
@@ -357,6 +371,9 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         long remoteIdleMillis = remoteOpen.hasIdleTimeout() ? remoteOpen.getIdleTimeout() : 0;
         idleMonitor =
                 new IdleTimeoutMonitor(loop, options.idleTimeout().toMillis(), remoteIdleMillis, new IdleListener());
+        if (initiator != null) {
+            initiator.onOpened(remoteOpen);
+        }
     }
 
     private static Map<String, Object> clientProperties(Open open) {
@@ -392,7 +409,7 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         return new ConnectionDetails(
                 transport.peer().address(), state, reason, transport.receivedBytes(), transport.sentBytes(),
                 remoteProperties,
-                Math.min(peerChannelMax, options.channelMax()), peerFrameMax(), idleSeconds, all);
+                channelMax(), peerFrameMax(), idleSeconds, all);
     }
 
     /** Set before the virtual host is opened, because an error response must also fit the peer's frame size. */
@@ -428,7 +445,7 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
             pauseReading();
             return;
         }
-        if (begin.hasRemoteChannel()) {
+        if (begin.hasRemoteChannel() && (initiator == null || !initiator.awaits(begin))) {
             throw Amqp10Exception.connection(AmqpError.NOT_ALLOWED, "unexpected remote-channel in begin frame");
         }
         BrokerError refusal = client.openChannel();
@@ -440,17 +457,21 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
             sessions = Arrays.copyOf(
                     sessions, Math.min(options.channelMax() + 1, Math.max(channel + 1, sessions.length * 2)));
         }
-        Amqp10Session session = new Amqp10Session(this, channel, begin);
+        int localChannel = initiator == null ? channel : initiator.localChannel(begin);
+        Amqp10Session session = new Amqp10Session(this, localChannel, channel, begin);
         sessions[channel] = session;
         unreleasedSessions++;
         session.open();
     }
 
     void removeSession(Amqp10Session session) {
-        if (session(session.channel()) == session) {
-            sessions[session.channel()] = null;
+        if (session(session.remoteChannel()) == session) {
+            sessions[session.remoteChannel()] = null;
+            if (initiator != null) {
+                initiator.freeChannel(session.channel());
+            }
         }
-        if (postponed != null && postponed.channel() == session.channel()) {
+        if (postponed != null && postponed.channel() == session.remoteChannel()) {
             PostponedBegin next = postponed;
             postponed = null;
             if (phase == Phase.RUNNING) {
@@ -615,6 +636,7 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         public void onIdleTimeout() {
             log.log(LogEvent.IDLE_TIMEOUT, "Idle timeout: no data from the client for {} ms",
                     options.idleTimeout().toMillis());
+            recordError(new ErrorCondition(ConnectionError.CONNECTION_FORCED, "idle timeout: the peer sends no data"));
             fail(Amqp10Exception.connection(AmqpError.RESOURCE_LIMIT_EXCEEDED, "connection idle timeout expired"));
         }
 
@@ -625,6 +647,7 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     }
 
     private void onHandshakeTimeout() {
+        recordError(new ErrorCondition(ConnectionError.CONNECTION_FORCED, "AMQP handshake timeout"));
         log.log(LogEvent.HANDSHAKE_TIMEOUT, "Handshake timeout after {} s", options.handshakeTimeout().toSeconds());
         abort();
     }
@@ -638,6 +661,7 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
 
     /** Closes the connection because of a client error. */
     void fail(Amqp10Exception fault) {
+        recordError(fault.error());
         switch (phase) {
             case HANDSHAKE -> {
                 log.log(LogEvent.CONNECTION_ERROR,
@@ -661,21 +685,31 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         }
     }
 
-    private void closeWith(ErrorCondition error) {
+    private void recordError(ErrorCondition error) {
+        if (initiator != null) {
+            initiator.onError(error);
+        }
+    }
+
+    /** @param error null for an orderly close */
+    void closeWith(ErrorCondition error) {
+        recordError(error);
         timeout.cancel();
         write(0, new Close().setError(error));
         phase = Phase.CLOSE_SENT;
         handshake.stop();
         timeout = loop.schedule(options.closeTimeout().toNanos(), this::onCloseTimeout);
         release();
-        if (error.getCondition() == ConnectionError.FRAMING_ERROR || error.getCondition() == AmqpError.DECODE_ERROR) {
+        Symbol condition = error == null ? null : error.getCondition();
+        if (condition == ConnectionError.FRAMING_ERROR || condition == AmqpError.DECODE_ERROR) {
             // Frame boundaries can no longer be trusted.
             close();
         }
     }
 
     /** Handles the client's close (§2.4.3). The response is sent after its exclusive resources are deleted. */
-    private void onRemoteClose() {
+    private void onRemoteClose(Close close) {
+        recordError(close.getError());
         timeout.cancel();
         phase = Phase.CLOSE_RECEIVED;
         handshake.stop();
@@ -716,6 +750,9 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         }
         releasing = true;
         output.stop();
+        if (initiator != null) {
+            initiator.release(transport.failure(), this::closeClientWhenReleased);
+        }
         boolean orderly = phase == Phase.CLOSE_RECEIVED;
         // Stop all sessions before releasing any, so that requeued messages are not dispatched to a sibling session.
         Amqp10Session[] stopped = Arrays.stream(sessions).filter(each -> each != null && each.stop()).toArray(
@@ -731,7 +768,8 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     }
 
     private void closeClientWhenReleased() {
-        if (!releasing || clientClosing || unreleasedSessions > 0 || !lateSettlements.isEmpty()) {
+        if (!releasing || clientClosing || unreleasedSessions > 0 || !lateSettlements.isEmpty()
+                || (initiator != null && !initiator.isReleased())) {
             return;
         }
         clientClosing = true;

@@ -13,6 +13,7 @@ import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
+import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.TerminusResolver;
 import java.util.ArrayList;
@@ -42,7 +43,7 @@ import org.apache.qpid.protonj2.types.transport.Open;
  * selection. Reading pauses during asynchronous requests; results that arrive after {@link #stop} are ignored.
  */
 @LoopOwned
-final class Amqp10Handshake {
+final class Amqp10Handshake implements ConnectionHandshake {
 
     /** The frame size limit before negotiation. Tokens and long passwords exceed the 512 bytes of §5.3.1. */
     static final int FRAME_MAX = 16 * 1024;
@@ -53,7 +54,7 @@ final class Amqp10Handshake {
     private static final String VIRTUAL_HOST_PREFIX = "vhost:";
     private static final String DEFAULT_VIRTUAL_HOST = "/";
     private static final Symbol SOLE_CONNECTION = Symbol.valueOf("sole-connection-for-container");
-    private static final Symbol ESTABLISHMENT_FAILED = Symbol.valueOf("amqp:connection-establishment-failed");
+    static final Symbol ESTABLISHMENT_FAILED = Symbol.valueOf("amqp:connection-establishment-failed");
     private static final Symbol INVALID_FIELD_INFO = Symbol.valueOf("invalid-field");
     private static final Symbol CONTAINER_ID = Symbol.valueOf("container-id");
     private static final List<Symbol> CAPABILITIES = List.of(
@@ -78,6 +79,7 @@ final class Amqp10Handshake {
     private final Broker broker;
     private final Authenticator authenticator;
     private final Amqp10Options options;
+    private final PeerConnection.Acceptor acceptor;
     private Step step = Step.HEADER;
     private SaslExchange exchange;
     private UserPrincipal user;
@@ -86,7 +88,8 @@ final class Amqp10Handshake {
 
     Amqp10Handshake(
             Amqp10Connection connection, TransportConnection transport, Broker broker, Authenticator authenticator,
-            Amqp10Options options) {
+            Amqp10Options options, PeerConnection.Acceptor acceptor) {
+        this.acceptor = acceptor;
         this.connection = connection;
         this.transport = transport;
         this.broker = broker;
@@ -94,32 +97,37 @@ final class Amqp10Handshake {
         this.options = options;
     }
 
-    /** Returns the authenticated user, or null before authentication. */
-    UserPrincipal user() {
+    @Override
+    public UserPrincipal user() {
         return user;
     }
 
-    boolean awaitsHeader() {
+    @Override
+    public boolean awaitsHeader() {
         return step == Step.HEADER || step == Step.AMQP_HEADER;
     }
 
-    boolean inSasl() {
+    @Override
+    public boolean inSasl() {
         return step == Step.SASL_INIT || step == Step.SASL_RESPONSE || step == Step.AUTHENTICATING;
     }
 
     /** Returns whether the peer's open frame is being processed. */
-    boolean connecting() {
+    @Override
+    public boolean connecting() {
         return step == Step.CONNECTING;
     }
 
-    void stop() {
+    @Override
+    public void stop() {
         step = Step.DONE;
     }
 
     // ---- headers
 
     /** Reads the protocol header, if complete. If it is unsupported, sends a supported one and closes (§2.2). */
-    void header(ByteBuf in) {
+    @Override
+    public void header(ByteBuf in) {
         Amqp10ProtocolHeader found = Amqp10ProtocolHeader.peek(in);
         if (found == Amqp10ProtocolHeader.NEED_MORE) {
             return;
@@ -164,7 +172,8 @@ final class Amqp10Handshake {
         return new SaslMechanisms().setSaslServerMechanisms(offered);
     }
 
-    void sasl(SaslPerformative performative) throws Amqp10Exception {
+    @Override
+    public void sasl(SaslPerformative performative) throws Amqp10Exception {
         switch (performative) {
             case SaslInit init when step == Step.SASL_INIT -> {
                 exchange = authenticator.begin(init.getMechanism().toString(), transport.peer(), transport.loop());
@@ -178,7 +187,7 @@ final class Amqp10Handshake {
         }
     }
 
-    private static byte[] bytes(ProtonBuffer buffer) {
+    static byte[] bytes(ProtonBuffer buffer) {
         if (buffer == null) {
             return new byte[0];
         }
@@ -213,7 +222,7 @@ final class Amqp10Handshake {
         }, late -> {}, refused));
     }
 
-    private static ProtonBuffer wrap(byte[] bytes) {
+    static ProtonBuffer wrap(byte[] bytes) {
         return ProtonByteArrayBufferAllocator.wrapped(bytes);
     }
 
@@ -225,10 +234,40 @@ final class Amqp10Handshake {
     // ---- open
 
     /** Handles the peer's open frame (§2.7.1). */
-    void open(Open open) throws Amqp10Exception {
+    @Override
+    public void open(Open open) throws Amqp10Exception {
         if (step != Step.OPENING) {
             throw Amqp10Exception.connection(AmqpError.ILLEGAL_STATE, "duplicate open frame");
         }
+        negotiate(connection, open);
+        PeerConnection.Handler peer = acceptor.accept(open, user, transport);
+        step = Step.CONNECTING;
+        boolean sole = has(open.getDesiredCapabilities(), SOLE_CONNECTION);
+        Broker.SessionSpec spec = new Broker.SessionSpec(
+                virtualHost(open.getHostname()), user, transport.name() + " " + open.getContainerId(),
+                Amqp10Protocol.NAME,
+                product(open), open.getContainerId(), sole, connection);
+        broker.connect(
+                spec,
+                transport.loop(),
+                this.<BrokerSession>pausingCallback(
+                        Step.CONNECTING,
+                        client -> {
+                            step = Step.DONE;
+                            if (peer != null) {
+                                connection.setPeerHandler(peer);
+                            }
+                            sendOpen(open, peer == null ? null : peer.onSession(client));
+                            connection.opened(
+                                    client, open,
+                                    new TerminusResolver(client, open.getContainerId(), options.termini()));
+                        },
+                        client -> client.close(ignored()),
+                        this::connectRefused));
+    }
+
+    /** Validates the peer's open frame and applies its frame size. */
+    static void negotiate(Amqp10Connection connection, Open open) throws Amqp10Exception {
         if (!open.hasContainerId() || open.getContainerId() == null) {
             throw Amqp10Exception.connection(AmqpError.INVALID_FIELD, "open frame has no container-id");
         }
@@ -248,29 +287,9 @@ final class Amqp10Handshake {
                     AmqpError.NOT_ALLOWED,
                     "idle-time-out " + open.getIdleTimeout() + " ms is below the minimum of " + MIN_IDLE_MILLIS);
         }
-        step = Step.CONNECTING;
-        boolean sole = has(open.getDesiredCapabilities(), SOLE_CONNECTION);
-        Broker.SessionSpec spec = new Broker.SessionSpec(
-                virtualHost(open.getHostname()), user, transport.name() + " " + open.getContainerId(),
-                Amqp10Protocol.NAME,
-                product(open), open.getContainerId(), sole, connection);
-        broker.connect(
-                spec,
-                transport.loop(),
-                this.<BrokerSession>pausingCallback(
-                        Step.CONNECTING,
-                        client -> {
-                            step = Step.DONE;
-                            sendOpen(open, null);
-                            connection.opened(
-                                    client, open,
-                                    new TerminusResolver(client, open.getContainerId(), options.termini()));
-                        },
-                        client -> client.close(ignored()),
-                        this::connectRefused));
     }
 
-    private static Callback<Void> ignored() {
+    static Callback<Void> ignored() {
         return new Callback<>() {
             @Override
             public void onSuccess(Void result) {
@@ -304,6 +323,18 @@ final class Amqp10Handshake {
     }
 
     private void sendOpen(Open remote, Map<Symbol, Object> more) {
+        List<Symbol> offered = new ArrayList<>();
+        for (Symbol capability : CAPABILITIES) {
+            if (has(remote.getDesiredCapabilities(), capability)) {
+                offered.add(capability);
+            }
+        }
+        connection.write(0, newOpen(options, more).setOfferedCapabilities(offered.toArray(Symbol[]::new)));
+        openSent = true;
+    }
+
+    /** @param more additional properties, or null */
+    static Open newOpen(Amqp10Options options, Map<Symbol, Object> more) {
         Map<Symbol, Object> properties = new LinkedHashMap<>();
         properties.put(Symbol.valueOf("product"), "SluiceMQ");
         properties.put(Symbol.valueOf("version"), options.version());
@@ -311,25 +342,17 @@ final class Amqp10Handshake {
         if (more != null) {
             properties.putAll(more);
         }
-        List<Symbol> offered = new ArrayList<>();
-        for (Symbol capability : CAPABILITIES) {
-            if (has(remote.getDesiredCapabilities(), capability)) {
-                offered.add(capability);
-            }
-        }
         Open open = new Open()
                 .setContainerId(options.containerId())
                 .setMaxFrameSize(options.frameMax())
                 .setChannelMax(options.channelMax())
-                .setOfferedCapabilities(offered.toArray(Symbol[]::new))
                 .setProperties(properties);
         long idleMillis = options.idleTimeout().toMillis();
         if (idleMillis > 0) {
             // Advertise half of the actual timeout (§2.4.5).
             open.setIdleTimeout(Math.max(1, idleMillis / 2));
         }
-        connection.write(0, open);
-        openSent = true;
+        return open;
     }
 
     private void connectRefused(BrokerError error) {
@@ -350,8 +373,8 @@ final class Amqp10Handshake {
         refuse(new ErrorCondition(error.condition(), error.description()));
     }
 
-    /** Sends the error, if the handshake stage allows it, and closes the connection. */
-    void refuse(ErrorCondition error) {
+    @Override
+    public void refuse(ErrorCondition error) {
         boolean streamLost = error.getCondition() == ConnectionError.FRAMING_ERROR;
         if (!inSasl() && !(step == Step.HEADER) && (headerSent || !streamLost)) {
             if (!headerSent) {

@@ -43,6 +43,7 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, Transaction
     private boolean attachSent;
     /** The error from deleting the terminus, reported in the broker's detach; null on success. */
     private ErrorCondition cleanupError;
+    private ErrorCondition detachError;
     private boolean closedByPeer;
     private boolean released;
     private boolean releasing;
@@ -163,8 +164,15 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, Transaction
     }
 
     private void send(Attach response) {
+        if (!attachSent) {
+            attachSent = true;
+            connection().write(session.channel(), response.setName(name).setHandle(handle));
+        }
+    }
+
+    /** Records that this side attached first, so the peer's attach needs no response. */
+    final void markInitiated() {
         attachSent = true;
-        connection().write(session.channel(), response.setName(name).setHandle(handle));
     }
 
     /** Returns an attach without a terminus, which refuses the link (§2.6.3). */
@@ -180,6 +188,19 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, Transaction
 
     // ---- detach
 
+    /** Refuses or detaches the link without logging. {@code error} may be null. */
+    public final void close(ErrorCondition error) {
+        if (phase == Phase.PENDING) {
+            attach(refusal());
+        }
+        detach(error);
+    }
+
+    /** Returns the error with which either side ended the link or its session, or null. */
+    final ErrorCondition endError() {
+        return detachError == null ? session.endError() : detachError;
+    }
+
     final void detach(Amqp10Exception fault) {
         connection().log().log(LogEvent.LINK_ERROR,
                 "Link '{}' detached with error {}: {}", name, fault.condition(), fault.getMessage());
@@ -192,6 +213,7 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, Transaction
             return;
         }
         phase = Phase.DETACH_SENT;
+        detachError = error;
         beforeDetach();
         connection().write(
                 session.channel(), new Detach().setHandle(handle).setClosed(true).setError(error));
@@ -292,6 +314,7 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, Transaction
         switch (phase) {
             case PENDING, ATTACHED -> {
                 phase = Phase.DETACH_RECEIVED;
+                detachError = detach.getError();
                 closedByPeer = detach.getClosed();
                 releaseOnce(closedByPeer ? LinkEndCause.CLOSED : LinkEndCause.DETACHED, true);
             }

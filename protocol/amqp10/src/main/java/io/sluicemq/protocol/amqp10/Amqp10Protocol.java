@@ -6,18 +6,25 @@ import io.sluicemq.api.Broker;
 import io.sluicemq.api.Protocol;
 import io.sluicemq.api.ProtocolEngine;
 import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.connection.ConnectionLogger;
 import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The AMQP 1.0 entry point. Callable from any event loop; shared state is in the {@link ResumableLinkRegistry}. */
 public final class Amqp10Protocol implements Protocol {
 
     public static final String NAME = "AMQP 1.0";
 
+    private static final Logger LOG = LoggerFactory.getLogger(Amqp10Connection.class);
+
     private final Broker broker;
     private final Authenticator authenticator;
     private final Amqp10Options options;
     private final ResumableLinkRegistry links;
+    private final PeerConnection.Acceptor acceptor;
     /** Rate-limits log lines caused by peers that have not completed the handshake. */
     private final LogRateLimiter handshakeLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
 
@@ -26,6 +33,19 @@ public final class Amqp10Protocol implements Protocol {
     }
 
     Amqp10Protocol(Broker broker, Authenticator authenticator, Amqp10Options options, ResumableLinkRegistry links) {
+        this(broker, authenticator, options, links, (open, user, transport) -> null);
+    }
+
+    /** Creates a protocol that also accepts bridges and federations from other brokers. */
+    public Amqp10Protocol(
+            Broker broker, Authenticator authenticator, Amqp10Options options, PeerConnection.Acceptor acceptor) {
+        this(broker, authenticator, options, new ResumableLinkRegistry(broker), acceptor);
+    }
+
+    private Amqp10Protocol(
+            Broker broker, Authenticator authenticator, Amqp10Options options, ResumableLinkRegistry links,
+            PeerConnection.Acceptor acceptor) {
+        this.acceptor = acceptor;
         this.broker = broker;
         this.authenticator = authenticator;
         this.options = options;
@@ -48,7 +68,21 @@ public final class Amqp10Protocol implements Protocol {
 
     @Override
     public ProtocolEngine open(TransportConnection transport) {
-        return new Amqp10Connection(transport, broker, authenticator, options, links, handshakeLogLimiter);
+        ConnectionLogger log = new ConnectionLogger(transport.loop(), transport.name(), handshakeLogLimiter, LOG);
+        return new Amqp10Connection(transport, options, links, log,
+                connection -> new Amqp10Handshake(connection, transport, broker, authenticator, options, acceptor));
+    }
+
+    /** Starts the handshake on a connection that this broker has opened to another one. */
+    public ProtocolEngine initiate(TransportConnection transport, OutboundLogin login, PeerConnection.Handler handler) {
+        // The handler logs a failure once, rather than once per attempt.
+        ConnectionLogger log = new ConnectionLogger(
+                transport.loop(), transport.name(), LOG, (event, format, arguments) -> LOG.debug(format, arguments));
+        Amqp10Connection connection = new Amqp10Connection(
+                transport, options, links, log, created -> new OutboundHandshake(created, broker, login, handler));
+        connection.setPeerHandler(handler);
+        connection.out().writeBytes(Amqp10ProtocolHeader.SASL_BYTES);
+        return connection;
     }
 
     @Override

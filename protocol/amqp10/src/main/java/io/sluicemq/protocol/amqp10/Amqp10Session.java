@@ -25,6 +25,7 @@ import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Detach;
 import org.apache.qpid.protonj2.types.transport.Disposition;
 import org.apache.qpid.protonj2.types.transport.End;
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.apache.qpid.protonj2.types.transport.Performative;
@@ -57,6 +58,7 @@ final class Amqp10Session {
 
     private final Amqp10Connection connection;
     private final int channel;
+    private final int remoteChannel;
     private final Begin remoteBegin;
     /** Links by remote handle. The peer may reuse a handle as soon as it has sent its detach. */
     private final Map<Long, Amqp10Link> links = new HashMap<>();
@@ -84,10 +86,12 @@ final class Amqp10Session {
     private boolean releasing;
     private boolean releaseReported;
     private int windowPauses;
+    private ErrorCondition endError;
 
-    Amqp10Session(Amqp10Connection connection, int channel, Begin begin) {
+    Amqp10Session(Amqp10Connection connection, int channel, int remoteChannel, Begin begin) {
         this.connection = connection;
         this.channel = channel;
+        this.remoteChannel = remoteChannel;
         this.remoteBegin = begin;
         this.nextIncomingId = (int) begin.getNextOutgoingId();
         this.remoteWindow = clamp(begin.getIncomingWindow());
@@ -103,6 +107,15 @@ final class Amqp10Session {
 
     int channel() {
         return channel;
+    }
+
+    int remoteChannel() {
+        return remoteChannel;
+    }
+
+    /** Returns the error with which either side ended the session, or null. */
+    ErrorCondition endError() {
+        return endError;
     }
 
     ConnectionDetails.Channel details() {
@@ -153,14 +166,31 @@ final class Amqp10Session {
     }
 
     void open() {
-        connection.write(
-                channel,
-                new Begin()
-                        .setRemoteChannel(channel)
-                        .setNextOutgoingId(nextOutgoingId)
-                        .setIncomingWindow(incomingWindow)
-                        .setOutgoingWindow(Integer.MAX_VALUE)
-                        .setHandleMax(connection.options().handleMax()));
+        if (remoteBegin.hasRemoteChannel()) {
+            connection.initiator().onBegun(this);
+        } else {
+            connection.write(channel, newBegin(connection.options()).setRemoteChannel(remoteChannel));
+        }
+    }
+
+    static Begin newBegin(Amqp10Options options) {
+        return new Begin()
+                .setNextOutgoingId(0)
+                .setIncomingWindow(INCOMING_WINDOW)
+                .setOutgoingWindow(Integer.MAX_VALUE)
+                .setHandleMax(options.handleMax());
+    }
+
+    /** Leaves half of the handles unused, because the peer may free its own handles later than this side does. */
+    boolean canInitiateLink() {
+        long handleMax = Math.min(remoteBegin.getHandleMax(), connection.options().handleMax());
+        return isOpen() && handles.nextClearBit(0) <= handleMax / 2;
+    }
+
+    int reserveHandle() {
+        int handle = handles.nextClearBit(0);
+        handles.set(handle);
+        return handle;
     }
 
     // ---- incoming frames
@@ -220,10 +250,12 @@ final class Amqp10Session {
                     "link handle " + attach.getHandle() + " is in use");
         }
         boolean fromPeer = attach.getRole() == Role.SENDER;
-        if (fromPeer && !attach.hasInitialDeliveryCount()) {
+        PeerLinkInitiator initiator = connection.initiator();
+        PeerLinkInitiator.Request request = initiator == null ? null : initiator.requestFor(this, attach);
+        if (fromPeer && request == null && !attach.hasInitialDeliveryCount()) {
             throw Amqp10Exception.session(AmqpError.INVALID_FIELD, "sender attach has no initial-delivery-count");
         }
-        int handle = handles.nextClearBit(0);
+        int handle = request == null ? handles.nextClearBit(0) : (int) request.attach().getHandle();
         if (handle > remoteBegin.getHandleMax()) {
             throw Amqp10Exception.session(
                     AmqpError.RESOURCE_LIMIT_EXCEEDED, "no free link handle within the client's handle-max");
@@ -233,7 +265,9 @@ final class Amqp10Session {
         }
         handles.set(handle);
         Amqp10Link link;
-        if (!fromPeer) {
+        if (initiator != null) {
+            link = initiator.newLink(this, attach, handle, request);
+        } else if (!fromPeer) {
             link = new ConsumerLink(this, attach, handle);
         } else if (attach.getTarget() instanceof Coordinator) {
             TransactionCoordinatorLink coordinator = new TransactionCoordinatorLink(this, attach, handle);
@@ -350,7 +384,7 @@ final class Amqp10Session {
         int first = (int) disposition.getFirst();
         int last = disposition.hasLast() ? (int) disposition.getLast() : first;
         if (disposition.getRole() == Role.RECEIVER) {
-            sent.forEach(first, last, each -> each.link().outcomes().onDisposition(each, disposition));
+            sent.forEach(first, last, each -> each.link().onDisposition(each, disposition));
             if (revoked != null && disposition.getState() instanceof TransactionalState state) {
                 Amqp10TransactionRegistry.Transaction transaction = connection.transactions().find(state.getTxnId());
                 revoked.forEach((reason, ids) -> {
@@ -394,6 +428,14 @@ final class Amqp10Session {
             Amqp10FrameWriter.linkFlow(
                     connection.out(), channel, nextIncomingId, incomingWindow, nextOutgoingId, Integer.MAX_VALUE,
                     handle, deliveryCount, credit, drain);
+        }
+    }
+
+    /** Adds the session's state to a link's flow frame and sends it. */
+    void sendFlow(Flow flow) {
+        if (isOpen()) {
+            flow.setNextIncomingId(nextIncomingId).setIncomingWindow(incomingWindow);
+            connection.write(channel, flow.setNextOutgoingId(nextOutgoingId).setOutgoingWindow(Integer.MAX_VALUE));
         }
     }
 
@@ -467,6 +509,7 @@ final class Amqp10Session {
     private void end(Amqp10Exception fault) {
         connection.log().log(LogEvent.SESSION_ERROR,
                 "Session {} ended with error {}: {}", channel, fault.condition(), fault.getMessage());
+        endError = fault.error();
         phase = Phase.END_SENT;
         connection.write(channel, new End().setError(fault.error()));
         stopLinks();
@@ -477,6 +520,7 @@ final class Amqp10Session {
         if (end.getError() != null) {
             connection.log().debug("Client ended session {} with error {}", channel, end.getError());
         }
+        endError = end.getError();
         phase = Phase.END_RECEIVED;
         stopLinks();
         release(true);
@@ -506,6 +550,9 @@ final class Amqp10Session {
     void release(boolean orderly) {
         releasing = true;
         blocked.clear();
+        if (connection.initiator() != null) {
+            connection.initiator().onSessionEnded(this);
+        }
         if (revoked != null) {
             revoked.values().forEach(ids -> connection.addLinkBytes(-ids.bytes()));
             revoked = null;

@@ -10,6 +10,7 @@ import io.sluicemq.api.connection.OutputFlushListener;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
+import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
 import io.sluicemq.protocol.amqp10.terminus.LinkRetention;
@@ -25,6 +26,7 @@ import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.messaging.Target;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
+import org.apache.qpid.protonj2.types.transport.Disposition;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.ReceiverSettleMode;
@@ -38,7 +40,8 @@ import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
  * the socket or in its session for the transfer window.
  */
 @LoopOwned
-final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlushListener, LinkOutputScheduler.Source {
+sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlushListener, LinkOutputScheduler.Source
+        permits PeerConsumerLink {
 
     /** The number of bytes a link sends before yielding to other links. */
     private static final int SLICE_BYTES = 64 * 1024;
@@ -119,7 +122,7 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
     }
 
     @Override
-    long remainingCredit() {
+    public long remainingCredit() {
         return Math.max(0, limit - begun);
     }
 
@@ -279,6 +282,12 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
                 .setSource(node.response())
                 .setMaxMessageSize(UnsignedLong.valueOf(connection().options().maxMessageBytes())));
         connection().detachedTermini().onReattached(this);
+        startFlow(consumer);
+    }
+
+    /** Starts to apply the peer's credit to the consumer, once the link is attached. */
+    final void startFlow(ConsumerHandle subscribed) {
+        consumer = subscribed;
         if (earlyFlow != null) {
             Flow flow = earlyFlow;
             earlyFlow = null;
@@ -289,8 +298,12 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
     // ---- credit
 
     /** Sets the cumulative number of messages that the queue may dispatch. */
-    private void updateLimit() {
-        consumer.limit(Math.max(0, limit + returned - resuming.total()));
+    public final void updateLimit() {
+        consumer.limit(Math.clamp(limit + returned - resuming.total(), 0, dispatchLimit()));
+    }
+
+    long dispatchLimit() {
+        return Long.MAX_VALUE;
     }
 
     @Override
@@ -392,7 +405,7 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
     }
 
     /** Requeues pending deliveries that exceed the peer's reduced credit (§2.6.7). */
-    private void requeueSurplus() {
+    void requeueSurplus() {
         int resumed = current.isResumed() ? 1 : 0;
         long keep =
                 (current.isInProgress() ? 1 - resumed : 0) + Math.max(0, limit - begun - (resuming.size() - resumed));
@@ -433,7 +446,7 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
     }
 
     /** Requeues an unsent delivery without marking it as redelivered. */
-    private void requeue(Delivery delivery) {
+    void requeue(Delivery delivery) {
         if (!delivery.settled()) {
             connection().settleLater(delivery, Outcome.RELEASED);
         }
@@ -455,7 +468,11 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
     }
 
     private boolean canBegin() {
-        return current.isInProgress() || begun < limit && !(pending.isEmpty() && resuming.isEmpty());
+        return current.isInProgress() || hasCredit() && !(pending.isEmpty() && resuming.isEmpty());
+    }
+
+    boolean hasCredit() {
+        return begun < limit;
     }
 
     @Override
@@ -504,7 +521,7 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
         session().frameSent();
     }
 
-    private boolean isTooLarge(Delivery delivery) {
+    boolean isTooLarge(Delivery delivery) {
         return Long.compareUnsigned(current.lengthOf(delivery), maxMessageBytes) > 0;
     }
 
@@ -540,8 +557,8 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
             if (resumed) {
                 resuming.advance();
             } else {
-                pending.poll();
                 addUnflushed(current.windowBytes());
+                onSent(pending.poll(), current.isSettled());
             }
         }
         return length + Amqp10FrameReader.HEADER_BYTES;
@@ -550,15 +567,34 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
     private void begin() {
         boolean resumed = !resuming.isEmpty();
         Delivery delivery = resumed ? resuming.nextDelivery() : pending.peek();
-        boolean settled = presettles || delivery.settled();
+        boolean settled = presettles(delivery);
         int id = session().nextDeliveryId();
-        long tag = resumed ? resuming.nextTag() : resuming.newTag(id);
+        long tag = resumed ? resuming.nextTag() : newTag(delivery, id);
         current.begin(delivery, id, tag, resumed, settled);
         begun++;
         if (!settled) {
             delivery.releaseMessage();
             session().sent().add(id, new OutgoingDelivery(this, id, tag, delivery));
         }
+    }
+
+    boolean presettles(Delivery delivery) {
+        return presettles || delivery.settled();
+    }
+
+    long newTag(Delivery delivery, int deliveryId) {
+        return resuming.newTag(deliveryId);
+    }
+
+    void encode(Delivery delivery, Amqp10MessageEncoder encoder) {
+        encoder.prepare(delivery, connection().loop().currentTimeMillis());
+    }
+
+    /** Called after the last frame of a delivery. */
+    void onSent(Delivery delivery, boolean settled) {}
+
+    void onDisposition(OutgoingDelivery sent, Disposition disposition) {
+        outcomes.onDisposition(sent, disposition);
     }
 
     private void addUnflushed(int bytes) {
@@ -648,7 +684,19 @@ final class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlu
         }
     }
 
-    private void cancel() {
+    /** Stops using the consumer and requeues the deliveries that are not in the session's unsettled map. */
+    final void requeueUnsent() {
+        consumer = null;
+        if (current.isInProgress() && !current.isSettled()) {
+            pending.poll();
+        }
+        current.stop();
+        while (!pending.isEmpty()) {
+            requeue(pending.poll());
+        }
+    }
+
+    void cancel() {
         if (consumer == null) {
             releaseDeliveries();
             releaseTerminus();

@@ -73,7 +73,7 @@ final class DeliveryFrameWriter {
     }
 
     void begin(Delivery delivery, int deliveryId, long deliveryTag, boolean resumes, boolean sentSettled) {
-        message.prepare(delivery, nowMillis());
+        link.encode(delivery, message);
         hold = link.connection().client().holdOutput(message.largestArray());
         inProgress = true;
         first = true;

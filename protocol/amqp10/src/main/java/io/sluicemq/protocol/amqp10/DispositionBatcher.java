@@ -92,7 +92,7 @@ final class DispositionBatcher {
         }
     }
 
-    private void flush() {
+    void flush() {
         flushScheduled = false;
         received.write();
         sent.write();

@@ -51,7 +51,7 @@ import org.apache.qpid.protonj2.types.transport.Transfer;
  * transfer until settlement, an unsettled delivery is tracked by the session and its tag is in use.
  */
 @LoopOwned
-final class ProducerLink extends Amqp10Link {
+sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
 
     private static final Symbol DELAYED_DELIVERY = Symbol.valueOf("DELAYED_DELIVERY");
 
@@ -104,11 +104,15 @@ final class ProducerLink extends Amqp10Link {
     }
 
     @Override
-    long remainingCredit() {
+    public long remainingCredit() {
         return credit.remaining();
     }
 
-    Producer producer() {
+    final ProducerLinkCredit credit() {
+        return credit;
+    }
+
+    public Producer producer() {
         return credit.producer();
     }
 
@@ -262,6 +266,20 @@ final class ProducerLink extends Amqp10Link {
         credit.replenish();
     }
 
+    /** Returns the credit to add: a top-up to {@code target} once half of it is used. */
+    int creditToGrant(int target) {
+        return credit.remaining() > target / 2 ? 0 : target - credit.remaining();
+    }
+
+    /** Returns how much of a delayed grant the link still needs. */
+    int creditStillNeeded(int granted) {
+        return granted;
+    }
+
+    void sendFlow(int deliveryCount, int linkCredit) {
+        session().sendFlow(handle(), deliveryCount, linkCredit, false);
+    }
+
     boolean canGrantCredit() {
         return attached() && !tooManyUnsettled();
     }
@@ -407,7 +425,7 @@ final class ProducerLink extends Amqp10Link {
         return settlesSecond && transfer.getRcvSettleMode() != ReceiverSettleMode.FIRST;
     }
 
-    private void checkSize(long bytes) throws Amqp10Exception {
+    void checkSize(long bytes) throws Amqp10Exception {
         long max = connection().options().maxMessageBytes();
         if (bytes > max) {
             throw tooLarge(max);
@@ -424,7 +442,7 @@ final class ProducerLink extends Amqp10Link {
                 "message exceeds the size limit of " + max + " bytes");
     }
 
-    private void dropPartial() {
+    final void dropPartial() {
         if (reservation != null) {
             reservation.release();
             reservation = null;
@@ -479,6 +497,11 @@ final class ProducerLink extends Amqp10Link {
             rejectUnpublished(received, transaction, AmqpError.DECODE_ERROR, e.getMessage());
             return;
         }
+        publish(received, message, transaction);
+    }
+
+    void publish(
+            IncomingDelivery received, Amqp10MessageParser message, Amqp10TransactionRegistry.Transaction transaction) {
         byte[] userId = message.userId();
         if (userId != null && !connection().user().anonymous()
                 && !new String(userId, StandardCharsets.UTF_8).equals(connection().user().name())) {
@@ -613,7 +636,7 @@ final class ProducerLink extends Amqp10Link {
 
     // ---- outcomes
 
-    private void rejectUnpublished(
+    void rejectUnpublished(
             IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction, Symbol condition,
             String description) {
         credit.releaseUnused();
@@ -666,7 +689,7 @@ final class ProducerLink extends Amqp10Link {
     }
 
     /** @param state the outcome; null for accepted */
-    private void finish(IncomingDelivery received, DeliveryState state) {
+    final void finish(IncomingDelivery received, DeliveryState state) {
         if (received.isSettled()) {
             return;
         }

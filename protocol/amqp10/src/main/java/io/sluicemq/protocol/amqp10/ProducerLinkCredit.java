@@ -73,11 +73,13 @@ final class ProducerLinkCredit {
 
     // ---- granting credit
 
+    /** While the message size is unknown, more than one credit could overrun the address or memory limit. */
+    private boolean isProbing() {
+        return !estimated
+                && ((credits != null && credits.isLimited()) || connection().client().isResourceAlarmActive());
+    }
+
     private int targetCredit() {
-        if (!estimated && ((credits != null && credits.isLimited()) || connection().client().isResourceAlarmActive())) {
-            // The message size is still unknown, so more credit could overrun the address or memory limit.
-            return 1;
-        }
         int byBytes = connection().options().windowBytes() / Math.max(1, estimateBytes);
         return Math.max(1, Math.min(connection().options().windowMessages(), byBytes));
     }
@@ -88,21 +90,22 @@ final class ProducerLinkCredit {
             return;
         }
         if (connection().resourcesLow() && (credits == null || credits.isBlockedByAlarm())) {
-            revoke();
+            // Credit counts messages of any size, so the unused credit of blocked links could exhaust memory.
+            revoke(credit);
             if (credits == null) {
                 return;
             }
         }
-        int target = targetCredit();
-        if (credit > target / 2) {
+        int wanted = Math.min(link.creditToGrant(targetCredit()), isProbing() ? 1 - credit : Integer.MAX_VALUE);
+        if (wanted <= 0) {
             return;
         }
         if (credits == null) {
             if (producer.parkedBytes() + resolvingBytes < connection().options().windowBytes()) {
-                grant(target - credit);
+                grant(wanted);
             }
         } else if (!credits.isRequestPending()) {
-            int granted = credits.request(target - credit, estimateBytes);
+            int granted = credits.request(wanted, estimateBytes);
             if (granted > 0) {
                 grant(granted);
             }
@@ -116,18 +119,6 @@ final class ProducerLinkCredit {
         }
     }
 
-    /** Credit counts messages of any size, so the unused credit of blocked links could exhaust memory. */
-    private void revoke() {
-        int unused = credit;
-        if (unused > 0) {
-            credit = 0;
-            sendFlow();
-            if (credits != null) {
-                credits.release(unused);
-            }
-        }
-    }
-
     private void grant(int messages) {
         credit += messages;
         if (deliveryCount + credit - highestLimit > 0) {
@@ -137,14 +128,33 @@ final class ProducerLinkCredit {
     }
 
     void sendFlow() {
-        link.session().sendFlow(link.handle(), deliveryCount, credit, false);
+        link.sendFlow(deliveryCount, credit);
+    }
+
+    /** Withdraws unused credit. Deliveries that are already in flight remain valid. */
+    void revoke(int messages) {
+        if (messages > 0) {
+            credit -= messages;
+            sendFlow();
+            if (credits != null) {
+                credits.release(messages);
+            }
+        }
+    }
+
+    int estimateBytes() {
+        return estimateBytes;
     }
 
     private final class CreditListener implements ProducerCredits.Listener {
         @Override
         public void onGranted(int messages) {
             if (link.attached()) {
-                grant(messages);
+                int needed = link.creditStillNeeded(messages);
+                if (needed < messages) {
+                    credits.release(messages - needed);
+                }
+                grant(needed);
                 replenish();
             }
         }

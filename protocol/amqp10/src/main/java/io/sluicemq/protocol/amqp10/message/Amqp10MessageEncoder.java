@@ -6,6 +6,8 @@ import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.PortableMessage;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.function.BiConsumer;
 
 /**
  * Encodes a {@link Delivery} as a new header section (§3.2.1) followed by the sender's original bytes. A dead-lettered
@@ -58,6 +60,23 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
         body = NO_BYTES;
         bodyFrom = 0;
         bodyTo = 0;
+    }
+
+    /** Resets this encoder to the given body. The caller writes everything before it to the result. */
+    Amqp10ValueWriter prepareBody(byte[] bytes) {
+        clear();
+        body = bytes;
+        bodyTo = bytes.length;
+        return prefix;
+    }
+
+    /** Replaces the prepared bytes that precede the body with what {@code rewriter} writes for them. */
+    void rewriteHead(BiConsumer<byte[], Amqp10ValueWriter> rewriter) {
+        prefix.copy(head, headFrom, headTo);
+        byte[] original = Arrays.copyOf(prefix.bytes(), prefix.length());
+        prefix.clear();
+        headFrom = headTo;
+        rewriter.accept(original, prefix);
     }
 
     private void otherFormat(Delivery delivery, Message message, long nowMillis) {
@@ -142,7 +161,7 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
         if (at < headTo && EncodedValueReader.section(head, at) == MessageSectionCode.PROPERTIES) {
             int properties = EncodedValueReader.end(head, at + 1);
             if (EncodedValueReader.field(head, properties, MessageSectionCode.ABSOLUTE_EXPIRY_TIME) >= 0) {
-                withoutExpiry(properties);
+                copyPropertiesWithout(MessageSectionCode.ABSOLUTE_EXPIRY_TIME, head, properties, prefix);
                 headFrom = EncodedValueReader.end(head, properties);
             }
         }
@@ -162,14 +181,14 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
         return kept;
     }
 
-    private void withoutExpiry(int properties) {
+    static void copyPropertiesWithout(int field, byte[] head, int properties, Amqp10ValueWriter prefix) {
         prefix.section(MessageSectionCode.PROPERTIES);
         int list = prefix.open(Amqp10TypeCode.LIST_32);
         int items = EncodedValueReader.items(head, properties);
         int at = EncodedValueReader.firstItem(head, properties);
         for (int i = 0; i < items; i++) {
             int end = EncodedValueReader.end(head, at);
-            if (i == MessageSectionCode.ABSOLUTE_EXPIRY_TIME) {
+            if (i == field) {
                 prefix.nullValue();
             } else {
                 prefix.copy(head, at, end);

@@ -406,14 +406,13 @@ public final class Amqp10MessageParser {
      * @param nowMillis the current time in epoch milliseconds
      */
     public Message toMessage(String exchange, String routingKey, Object publisher, long nowMillis) {
-        byte[] body = ownBody == null ? Arrays.copyOfRange(bytes, bodyFrom, to) : ownBody;
         Message message = new Message(
                 Amqp10MessageFormat.INSTANCE,
                 exchange,
                 routingKey,
                 extraKeys(),
                 header(),
-                body,
+                body(),
                 durable,
                 priority,
                 timeToLive(nowMillis),
@@ -429,7 +428,30 @@ public final class Amqp10MessageParser {
         return message;
     }
 
-    private byte[] header() {
+    /** Returns a copy of the binary delivery annotation with this key, or null. */
+    byte[] deliveryAnnotation(byte[] key) {
+        int at = deliveryAnnotationsFrom == deliveryAnnotationsTo
+                ? -1
+                : EncodedValueReader.mapValue(bytes, EncodedValueReader.end(bytes, deliveryAnnotationsFrom + 1), key);
+        return at >= 0 && Amqp10TypeCode.isBinary(EncodedValueReader.code(bytes, at))
+                ? EncodedValueReader.octets(bytes, at)
+                : null;
+    }
+
+    /** Returns a copy of the first data section's content, or null if the body has another type. */
+    byte[] data() {
+        byte[] source = ownBody == null ? bytes : ownBody;
+        int at = ownBody == null ? bodyFrom : 0;
+        return hasBody && EncodedValueReader.section(source, at) == MessageSectionCode.DATA
+                ? EncodedValueReader.octets(source, EncodedValueReader.end(source, at + 1))
+                : null;
+    }
+
+    byte[] body() {
+        return ownBody == null ? Arrays.copyOfRange(bytes, bodyFrom, to) : ownBody;
+    }
+
+    byte[] header() {
         int first = deliveryAnnotationsFrom - from;
         int second = bodyFrom - deliveryAnnotationsTo;
         byte[] header = new byte[first + second];

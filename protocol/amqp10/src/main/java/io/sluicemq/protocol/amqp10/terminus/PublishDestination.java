@@ -23,7 +23,7 @@ public record PublishDestination(String exchange, String routingKey, UnroutableO
         NOT_FOUND
     }
 
-    static PublishDestination queue(String name) {
+    public static PublishDestination queue(String name) {
         return new PublishDestination("", name, UnroutableOutcome.NOT_FOUND);
     }
 
@@ -39,7 +39,7 @@ public record PublishDestination(String exchange, String routingKey, UnroutableO
     }
 
     /** Whether a text is short enough for a routing key, or for the name of a queue or an exchange. */
-    static boolean fits(String text) {
+    public static boolean fits(String text) {
         return text.length() * 3L <= MAX_KEY_BYTES
                 || text.getBytes(StandardCharsets.UTF_8).length <= MAX_KEY_BYTES;
     }

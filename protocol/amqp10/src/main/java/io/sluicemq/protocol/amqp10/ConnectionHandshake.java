@@ -1,0 +1,34 @@
+package io.sluicemq.protocol.amqp10;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
+import org.apache.qpid.protonj2.types.security.SaslPerformative;
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
+import org.apache.qpid.protonj2.types.transport.Open;
+
+/** The accepting or initiating side of connection establishment, up to {@link Amqp10Connection#opened}. */
+sealed interface ConnectionHandshake permits Amqp10Handshake, OutboundHandshake {
+
+    /** Returns the user of the broker session, or null before authentication. */
+    UserPrincipal user();
+
+    boolean awaitsHeader();
+
+    boolean inSasl();
+
+    /** Returns whether the peer may send a close frame at this point. */
+    boolean connecting();
+
+    void header(ByteBuf in);
+
+    void sasl(SaslPerformative performative) throws Amqp10Exception;
+
+    void open(Open open) throws Amqp10Exception;
+
+    /** Sends the error, if the handshake stage allows it, and closes the connection. */
+    void refuse(ErrorCondition error);
+
+    /** Ignores the results of requests that are still in flight. */
+    void stop();
+}

@@ -1,0 +1,147 @@
+package io.sluicemq.protocol.amqp10;
+
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
+import io.sluicemq.protocol.amqp10.peer.PeerSender;
+import org.apache.qpid.protonj2.types.messaging.Accepted;
+import org.apache.qpid.protonj2.types.transport.Attach;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.apache.qpid.protonj2.types.transport.Disposition;
+import org.apache.qpid.protonj2.types.transport.Flow;
+
+/** A link that sends to another broker. Its handler owns the queue consumer and settles the deliveries. */
+@LoopOwned
+final class PeerConsumerLink extends ConsumerLink implements PeerSender {
+
+    private final Attach remote;
+    private PeerSender.Handler handler;
+    private String queue = "";
+
+    /** @param handler null if the peer initiates the link */
+    PeerConsumerLink(Amqp10Session session, Attach remote, int handle, PeerSender.Handler handler) {
+        super(session, remote, handle);
+        this.remote = remote;
+        this.handler = handler;
+    }
+
+    @Override
+    void open() {
+        if (handler == null) {
+            handler = (PeerSender.Handler) connection().initiator().accept(this, remote);
+        } else if (remote.getTarget() == null) {
+            return; // refused; the detach that follows has the reason (§2.6.3)
+        }
+        if (handler != null) {
+            handler.onAttach(this, remote);
+        }
+    }
+
+    @Override
+    public void start(Attach response, String source, ConsumerHandle consumer) {
+        queue = source;
+        attach(response);
+        startFlow(consumer);
+    }
+
+    @Override
+    String address() {
+        return queue;
+    }
+
+    @Override
+    void flow(Flow flow) {
+        if (attached()) {
+            handler.onFlow(flow);
+        }
+        super.flow(flow);
+    }
+
+    @Override
+    long dispatchLimit() {
+        return handler.dispatchLimit();
+    }
+
+    /** Also returns a delivery that was dispatched while the peer revoked its credit. */
+    @Override
+    public void deliver(Delivery delivery) {
+        super.deliver(delivery);
+        if (attached()) {
+            requeueSurplus();
+        }
+    }
+
+    @Override
+    boolean hasCredit() {
+        return handler.sendsAllDispatched() || super.hasCredit();
+    }
+
+    @Override
+    void requeueSurplus() {
+        if (!handler.sendsAllDispatched()) {
+            super.requeueSurplus();
+        }
+    }
+
+    @Override
+    void requeue(Delivery delivery) {
+        handler.onUnsent(delivery);
+    }
+
+    /** The queue applies the peer's size limit before it dispatches. */
+    @Override
+    boolean isTooLarge(Delivery delivery) {
+        return false;
+    }
+
+    @Override
+    boolean presettles(Delivery delivery) {
+        return handler.presettles(delivery);
+    }
+
+    @Override
+    long newTag(Delivery delivery, int deliveryId) {
+        return handler.tag(delivery);
+    }
+
+    @Override
+    void encode(Delivery delivery, Amqp10MessageEncoder encoder) {
+        handler.encode(delivery, encoder);
+    }
+
+    @Override
+    void onSent(Delivery delivery, boolean settled) {
+        if (settled) {
+            handler.onOutcome(delivery, Accepted.getInstance());
+        }
+    }
+
+    @Override
+    void onDisposition(OutgoingDelivery sent, Disposition disposition) {
+        DeliveryState state = disposition.getState();
+        boolean terminal = ConsumerDispositionHandler.outcome(state) != null;
+        if (disposition.getSettled()) {
+            session().sent().remove(sent.id());
+        } else if (terminal) {
+            outcomes().onOutcomeFinal(sent, state);
+        } else {
+            return;
+        }
+        handler.onOutcome(sent.delivery(), terminal ? state : null);
+    }
+
+    @Override
+    void cancel() {
+        session().sent().forEach(sent -> {
+            if (sent.link() == this) {
+                session().sent().remove(sent.id());
+            }
+        });
+        requeueUnsent();
+        if (handler != null) {
+            handler.onEnded(endError());
+        }
+        onReleased();
+    }
+}

@@ -1,0 +1,234 @@
+package io.sluicemq.protocol.amqp10;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
+import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
+import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
+import io.sluicemq.protocol.amqp10.peer.PeerReceiver;
+import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.amqp10.terminus.PublishDestination;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.messaging.Accepted;
+import org.apache.qpid.protonj2.types.transport.AmqpError;
+import org.apache.qpid.protonj2.types.transport.Attach;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
+import org.apache.qpid.protonj2.types.transport.Flow;
+import org.apache.qpid.protonj2.types.transport.LinkError;
+import org.apache.qpid.protonj2.types.transport.Transfer;
+
+/** A link that receives from another broker. Its handler decides on credit and stores the messages. */
+@LoopOwned
+final class PeerProducerLink extends ProducerLink implements PeerReceiver {
+
+    /** The allowance beyond the message size limit for the forwarding metadata. */
+    private static final int METADATA_BYTES = 128 * 1024;
+
+    private final Attach remote;
+    private PeerReceiver.Handler handler;
+    private String address = "";
+    private boolean inDelivery;
+    private int deliveryId;
+    private boolean presettled;
+    /** Set while the remaining frames of an oversized delivery are discarded. */
+    private ErrorCondition oversized;
+
+    /** @param handler null if the peer initiates the link */
+    PeerProducerLink(Amqp10Session session, Attach remote, int handle, PeerReceiver.Handler handler) {
+        super(session, remote, handle);
+        this.remote = remote;
+        this.handler = handler;
+    }
+
+    @Override
+    void open() {
+        if (handler == null) {
+            handler = (PeerReceiver.Handler) connection().initiator().accept(this, remote);
+        } else if (remote.getSource() == null) {
+            return; // refused; the detach that follows has the reason (§2.6.3)
+        }
+        if (handler != null) {
+            handler.onAttach(this, remote);
+        }
+    }
+
+    @Override
+    public void start(Attach response, PublishDestination destination) {
+        address = Objects.requireNonNullElse(destination.routingKey(), destination.exchange());
+        attach(response);
+        if (attached() && destination.routingKey() != null) {
+            credit().open(destination);
+        }
+        sendFlow();
+    }
+
+    @Override
+    String address() {
+        return address;
+    }
+
+    @Override
+    public String blockedOn() {
+        String reason = super.blockedOn();
+        return !reason.isEmpty() && connection().resourcesLow() ? connection().alarmReason() : reason;
+    }
+
+    // ---- credit
+
+    @Override
+    public void updateCredit() {
+        if (!attached()) {
+            return;
+        }
+        int change = creditChange();
+        if (change < 0) {
+            credit().revoke(-change);
+        } else if (change > 0 || connection().resourcesLow()) {
+            credit().replenish();
+        }
+    }
+
+    private int creditChange() {
+        return handler.creditChange(credit().remaining(), credit().estimateBytes());
+    }
+
+    @Override
+    void replenishCredit() {
+        if (attached()) {
+            handler.onCapacityChanged();
+        }
+    }
+
+    /** The handler limits the unsettled deliveries. */
+    @Override
+    boolean canGrantCredit() {
+        return attached();
+    }
+
+    @Override
+    int creditToGrant(int target) {
+        return creditChange();
+    }
+
+    @Override
+    int creditStillNeeded(int granted) {
+        return Math.clamp(creditChange(), 0, granted);
+    }
+
+    @Override
+    public void sendFlow() {
+        credit().sendFlow();
+    }
+
+    @Override
+    void sendFlow(int deliveryCount, int linkCredit) {
+        if (attached()) {
+            Flow flow = new Flow().setHandle(handle()).setDeliveryCount(deliveryCount).setLinkCredit(linkCredit);
+            handler.beforeFlow(flow);
+            session().sendFlow(flow);
+        }
+    }
+
+    @Override
+    void flow(Flow flow) {
+        super.flow(flow);
+        if (attached()) {
+            handler.onFlow(flow);
+        }
+    }
+
+    // ---- transfers
+
+    /** Refuses an oversized delivery alone. Detaching would make the peer send it again before all later messages. */
+    @Override
+    void transfer(Transfer transfer, byte[] bytes, int at, int length) throws Amqp10Exception {
+        if (!inDelivery) {
+            deliveryId = (int) transfer.getDeliveryId();
+            presettled = transfer.getSettled();
+        }
+        inDelivery = transfer.getMore() && !transfer.getAborted();
+        try {
+            if (oversized == null) {
+                super.transfer(transfer, bytes, at, length);
+            }
+        } catch (Amqp10Exception e) {
+            if (!LinkError.MESSAGE_SIZE_EXCEEDED.equals(e.condition())) {
+                throw e;
+            }
+            oversized = e.error();
+            dropPartial();
+        }
+        if (oversized != null && !inDelivery) {
+            ErrorCondition error = oversized;
+            int id = deliveryId;
+            oversized = null;
+            credit().spend();
+            credit().releaseUnused();
+            handler.onInvalidMessage(
+                    error, presettled ? null : state -> session().dispositions().disposeIncoming(id, true, state));
+        }
+    }
+
+    @Override
+    void checkSize(long bytes) throws Amqp10Exception {
+        super.checkSize(bytes - METADATA_BYTES);
+    }
+
+    @Override
+    void publish(
+            IncomingDelivery received, Amqp10MessageParser parsed, Amqp10TransactionRegistry.Transaction transaction) {
+        Message message;
+        try {
+            message = handler.decode(parsed);
+            super.checkSize((long) message.headerBytes() + message.bodyBytes());
+        } catch (MalformedMessageException e) {
+            rejectUnpublished(received, transaction, AmqpError.DECODE_ERROR, e.getMessage());
+            return;
+        } catch (Amqp10Exception e) {
+            rejectUnpublished(received, transaction, e.condition(), e.getMessage());
+            return;
+        }
+        credit().estimate(message.sizeBytes());
+        long tag = received != null && received.tag().remaining() == Long.BYTES ? received.tag().getLong(0) : 0;
+        handler.onMessage(message, tag, settlement(received));
+        connection().onPublished();
+    }
+
+    @Override
+    void rejectUnpublished(
+            IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction, Symbol condition,
+            String description) {
+        credit().releaseUnused();
+        handler.onInvalidMessage(new ErrorCondition(condition, description), settlement(received));
+    }
+
+    private Consumer<DeliveryState> settlement(IncomingDelivery received) {
+        return received == null ? null : state -> finish(received, state instanceof Accepted ? null : state);
+    }
+
+    // ---- shutdown
+
+    @Override
+    void beforeDetach() {
+        session().dispositions().flush();
+    }
+
+    @Override
+    void release(LinkEndCause end, boolean orderly) {
+        dropPartial();
+        credit().close();
+        session().dispositions().flush();
+        session().received().forEach(received -> {
+            if (received.link() == this) {
+                removeUnsettled(received);
+            }
+        });
+        if (handler != null) {
+            handler.onEnded(endError());
+        }
+        onReleased();
+    }
+}

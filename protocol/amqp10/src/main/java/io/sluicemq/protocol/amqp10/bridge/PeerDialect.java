@@ -1,0 +1,53 @@
+package io.sluicemq.protocol.amqp10.bridge;
+
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.transport.Open;
+
+/** The conventions of the peer's product, which its open frame identifies. */
+enum PeerDialect {
+    SLUICEMQ,
+    RABBITMQ,
+    BROKER_J,
+    /** Artemis, ActiveMQ and unknown products. */
+    GENERIC;
+
+    static PeerDialect of(Open open) {
+        LinkProperties properties = new LinkProperties(open.getProperties());
+        if (properties.text(LinkProperties.NODE) != null) {
+            return SLUICEMQ;
+        }
+        String product = String.valueOf(properties.map().get(Symbol.valueOf("product"))).toLowerCase(Locale.ROOT);
+        if (product.contains("rabbitmq")) {
+            return RABBITMQ;
+        }
+        return product.contains("qpid") || properties.map().containsKey(Symbol.valueOf("qpid.instance_name"))
+                ? BROKER_J
+                : GENERIC;
+    }
+
+    /** @param template null for the product's queue address */
+    String address(String template, String queue) {
+        String usual = this == RABBITMQ ? "/queues/" + LinkEntry.PLACEHOLDER : LinkEntry.PLACEHOLDER;
+        String name = this == RABBITMQ ? URLEncoder.encode(queue, StandardCharsets.UTF_8).replace("+", "%20") : queue;
+        return Objects.requireNonNullElse(template, usual).replace(LinkEntry.PLACEHOLDER, name);
+    }
+
+    /** Returns the value of the open frame's hostname field that selects a virtual host. */
+    String hostname(String virtualHost) {
+        return this == BROKER_J ? virtualHost : "vhost:" + virtualHost;
+    }
+
+    /** Returns the link properties that rank a receiver below the peer's own consumers. */
+    Map<Symbol, Object> lowPriority() {
+        return Map.of(Symbol.valueOf(this == RABBITMQ ? "rabbitmq:priority" : "priority"), -1);
+    }
+
+    boolean acceptsOtherUserIds() {
+        return this != RABBITMQ;
+    }
+}

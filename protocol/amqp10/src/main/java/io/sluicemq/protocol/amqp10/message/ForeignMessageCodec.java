@@ -1,0 +1,84 @@
+package io.sluicemq.protocol.amqp10.message;
+
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Message;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** Transfers messages to and from other products as plain AMQP 1.0 messages, with the path in an annotation. */
+public final class ForeignMessageCodec {
+
+    private static final String PATH = "x-opt-sluice-path";
+    private static final byte[] PATH_BYTES = Amqp10MessageParser.ascii(PATH);
+
+    private ForeignMessageCodec() {}
+
+    /**
+     * Prepares the encoder for a delivery. Annotations without the prefix {@code x-} are reserved (§3.2.10) and omitted.
+     *
+     * @param keepUserId false if the peer rejects the user-id of another user
+     */
+    public static void encode(
+            Delivery delivery, List<String> path, boolean keepUserId, long nowMillis, Amqp10MessageEncoder encoder) {
+        encoder.prepare(delivery, nowMillis).rewriteHead((head, out) -> {
+            int annotations = skip(head, 0, MessageSectionCode.HEADER);
+            int properties = skip(head, annotations, MessageSectionCode.MESSAGE_ANNOTATIONS);
+            out.copy(head, 0, annotations).section(MessageSectionCode.MESSAGE_ANNOTATIONS);
+            int map = out.open(Amqp10TypeCode.MAP_32);
+            int kept = properties == annotations ? 0 : copyAnnotations(head, annotations, out);
+            out.symbol(PATH).string(CommaSeparatedList.join(path)).close(map, kept + 2);
+            int rest = keepUserId ? properties : skip(head, properties, MessageSectionCode.PROPERTIES);
+            if (rest > properties) {
+                Amqp10MessageEncoder.copyPropertiesWithout(
+                        MessageSectionCode.USER_ID, head, EncodedValueReader.end(head, properties + 1), out);
+            }
+            out.copy(head, rest, head.length);
+        });
+    }
+
+    /** Returns the end of the section at {@code at} if it has the given code, and otherwise {@code at}. */
+    static int skip(byte[] bytes, int at, int section) {
+        return at < bytes.length && EncodedValueReader.section(bytes, at) == section
+                ? EncodedValueReader.end(bytes, EncodedValueReader.end(bytes, at + 1))
+                : at;
+    }
+
+    private static int copyAnnotations(byte[] head, int section, Amqp10ValueWriter out) {
+        int map = EncodedValueReader.end(head, section + 1);
+        int kept = 0;
+        int at = EncodedValueReader.firstItem(head, map);
+        for (int left = EncodedValueReader.items(head, map); left > 0; left -= 2) {
+            int end = EncodedValueReader.end(head, EncodedValueReader.end(head, at));
+            boolean symbol = Amqp10TypeCode.isSymbol(EncodedValueReader.code(head, at));
+            String key = symbol ? EncodedValueReader.text(head, at) : "";
+            // The delay has already elapsed on this broker.
+            if (key.startsWith("x-") && !key.equals(PATH)
+                    && !EncodedValueReader.isText(head, at, Amqp10MessageParser.DELIVERY_DELAY)) {
+                out.copy(head, at, end);
+                kept += 2;
+            }
+            at = end;
+        }
+        return kept;
+    }
+
+    /** Creates the local message. Its path ends with {@code peerNode}, because the peer does not add itself. */
+    public static Message decode(
+            Amqp10MessageParser parsed, String exchange, String routingKey, String peerNode, long nowMillis) {
+        Message message = parsed.toMessage(exchange, routingKey, null, nowMillis);
+        if (parsed.deliveryTimeMillis() == Amqp10MessageParser.NONE) {
+            message.notBefore(0); // a relative delay has already elapsed on the peer
+        }
+        byte[] header = message.header();
+        int map = EncodedValueReader.findSection(header, MessageSectionCode.MESSAGE_ANNOTATIONS);
+        int at = map < 0 ? -1 : EncodedValueReader.mapValue(header, map, PATH_BYTES);
+        if (at < 0 || !Amqp10TypeCode.isString(EncodedValueReader.code(header, at))) {
+            return message.forwarded(List.of(peerNode), List.of());
+        }
+        Stream<String> earlier = CommaSeparatedList.split(EncodedValueReader.text(header, at)).stream()
+                .filter(node -> node.getBytes(StandardCharsets.UTF_8).length <= StoredMessageCodec.MAX_NODE_BYTES)
+                .limit(StoredMessageCodec.MAX_PATH_NODES - 1);
+        return message.forwarded(Stream.concat(earlier, Stream.of(peerNode)).toList(), List.of());
+    }
+}

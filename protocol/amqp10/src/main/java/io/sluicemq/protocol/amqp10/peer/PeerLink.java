@@ -1,0 +1,19 @@
+package io.sluicemq.protocol.amqp10.peer;
+
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
+
+/** The local end of a link to another broker. */
+public interface PeerLink {
+
+    /** Closes or refuses the link; {@code error} may be null. The handler's {@code onEnded} follows immediately. */
+    void close(ErrorCondition error);
+
+    long remainingCredit();
+
+    /** The events common to both directions. */
+    sealed interface Handler permits PeerSender.Handler, PeerReceiver.Handler {
+
+        /** Called once, last, even if the peer never responded to the attach. {@code error} may be null. */
+        void onEnded(ErrorCondition error);
+    }
+}

@@ -1,0 +1,61 @@
+package io.sluicemq.protocol.amqp10.peer;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.Producer;
+import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
+import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
+import io.sluicemq.protocol.amqp10.terminus.PublishDestination;
+import java.util.function.Consumer;
+import org.apache.qpid.protonj2.types.transport.Attach;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
+import org.apache.qpid.protonj2.types.transport.Flow;
+
+/** The receiving end of a link to another broker. */
+public interface PeerReceiver extends PeerLink {
+
+    /**
+     * Completes the attach and starts to grant credit.
+     *
+     * @param response ignored if this side initiated the link
+     * @param destination where credit reserves capacity; nothing is reserved if its routing key is null
+     */
+    void start(Attach response, PublishDestination destination);
+
+    /** Returns the producer with which to publish the link's messages. */
+    Producer producer();
+
+    /** Grants or revokes credit after {@link Handler#creditChange} may have changed. */
+    void updateCredit();
+
+    void sendFlow();
+
+    /** Describes why the destination or the broker has no capacity; empty if it has. */
+    String blockedOn();
+
+    /** Decides on credit and stores the link's messages. */
+    non-sealed interface Handler extends PeerLink.Handler {
+
+        /** Receives the peer's attach. The handler must eventually start or close the link. */
+        void onAttach(PeerReceiver link, Attach remote);
+
+        void onFlow(Flow flow);
+
+        /** Called when a resource alarm is cleared, or a delivery is aborted. */
+        void onCapacityChanged();
+
+        /** Adds fields to a flow frame that is about to be sent. */
+        void beforeFlow(Flow flow);
+
+        /** Returns the credit to add, subject to the destination's capacity, or a negative number to revoke. */
+        int creditChange(int credit, int messageBytes);
+
+        Message decode(Amqp10MessageParser parsed) throws MalformedMessageException;
+
+        /** Publishes a message. {@code settlement} is null, and the tag 0, for a pre-settled delivery. */
+        void onMessage(Message message, long tag, Consumer<DeliveryState> settlement);
+
+        /** Receives a delivery that is malformed or too large. {@code settlement} is null if it is pre-settled. */
+        void onInvalidMessage(ErrorCondition error, Consumer<DeliveryState> settlement);
+    }
+}
