@@ -100,7 +100,7 @@
                 <data>
                   <src>${project.build.directory}/sluicemq-${project.version}.tar.gz</src>
                   <type>archive</type>
-                  <excludes>sluicemq-*/conf/sluicemq.yaml,sluicemq-*/docs/**,sluicemq-*/extras/**,sluicemq-*/*.md,sluicemq-*/LICENSE</excludes>
+                  <excludes>sluicemq-*/conf/sluicemq.yaml,sluicemq-*/docs/**,sluicemq-*/extras/**,sluicemq-*/examples/**,sluicemq-*/*.md,sluicemq-*/LICENSE</excludes>
                   <mapper>
                     <type>perm</type>
                     <strip>1</strip>

@@ -28,6 +28,24 @@
       <directoryMode>0755</directoryMode>
     </fileSet>
     <fileSet>
+      <directory>${maven.multiModuleProjectDirectory}/examples</directory>
+      <outputDirectory>examples</outputDirectory>
+      <excludes>
+        <exclude>*/run</exclude>
+      </excludes>
+      <fileMode>0644</fileMode>
+      <directoryMode>0755</directoryMode>
+    </fileSet>
+    <fileSet>
+      <directory>${maven.multiModuleProjectDirectory}/examples</directory>
+      <outputDirectory>examples</outputDirectory>
+      <includes>
+        <include>*/run</include>
+      </includes>
+      <fileMode>0755</fileMode>
+      <directoryMode>0755</directoryMode>
+    </fileSet>
+    <fileSet>
       <directory>${maven.multiModuleProjectDirectory}/extras</directory>
       <outputDirectory>extras</outputDirectory>
       <fileMode>0644</fileMode>

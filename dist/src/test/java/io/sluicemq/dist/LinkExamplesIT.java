@@ -1,0 +1,36 @@
+package io.sluicemq.dist;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs the scripts in {@code examples/} from the built archive. */
+class LinkExamplesIT {
+
+    @TempDir
+    Path directory;
+
+    @Test
+    void shouldRunTheBridgeExample() throws Exception {
+        assertThat(run("bridge"))
+                .containsSubsequence("Received 100 messages.", "queue q2", "bridge to-b has", "Received 100 messages.");
+    }
+
+    @Test
+    void shouldRunTheFederationExample() throws Exception {
+        assertThat(run("federation")).containsSubsequence("Received 10 messages.", "with-a", "Received 190 messages.");
+    }
+
+    private String run(String example) throws Exception {
+        assumeTrue(ScriptRunner.succeeds("bash", "--version"), "Missing prerequisite: bash (Debian package bash)");
+        Path script = TestInstallation.get().home().resolve("examples/" + example + "/run");
+        ScriptRunner.Result result = ScriptRunner.run(
+                directory, Map.of("JAVA_HOME", System.getProperty("java.home")), script.toString(), "--exit");
+        assertThat(result.exitCode()).as(result.toString()).isZero();
+        return String.join("\n", result.out());
+    }
+}
