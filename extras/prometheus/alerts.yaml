@@ -232,3 +232,30 @@ groups:
           runbook: >-
             The broker reached limits.max-connections or limits.max-unauthenticated-connections. Raise the limit, or
             look for a client that opens a connection per message (sluicemq_listener_accepted_total).
+      - alert: SluiceMQLinkDown
+        expr: sluicemq_link_connections == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Link {{ $labels.link }} has no connection to the other broker"
+          runbook: >-
+            Run 'sluicemq get links' for the last error. Messages stay in their queues and the link keeps retrying.
+      - alert: SluiceMQLinkBlocked
+        expr: sluicemq_link_destinations{state=~"refused|no-room"} > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Link {{ $labels.link }} has {{ $value }} queues in state {{ $labels.state }}"
+          runbook: >-
+            Run 'sluicemq why', which follows the cause into the other broker.
+      - alert: SluiceMQLinkInDoubt
+        expr: sluicemq_link_in_doubt_messages > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Link {{ $labels.link }} holds {{ $value }} in-doubt messages"
+          runbook: >-
+            Restore the connection. If the other broker is permanently lost, run 'sluicemq link release'.

@@ -10,6 +10,7 @@ import io.sluicemq.cli.admin.CloseConnectionCommand;
 import io.sluicemq.cli.admin.DeclareCommand;
 import io.sluicemq.cli.admin.DeleteCommand;
 import io.sluicemq.cli.admin.DescribeCommand;
+import io.sluicemq.cli.admin.LinkCommand;
 import io.sluicemq.cli.admin.ListResourcesCommand;
 import io.sluicemq.cli.admin.MoveCommand;
 import io.sluicemq.cli.admin.PauseCommand;
@@ -60,7 +61,7 @@ public final class Main implements Runnable {
     /** In help order. */
     private static final List<String> COMMANDS = List.of(
             "serve", "user", "status", "get", "describe", "top", "why", "declare", "delete", "send",
-            "receive", "browse", "purge", "move", "retry", "pause", "resume", "close", "limit", "reload",
+            "receive", "browse", "purge", "move", "retry", "pause", "resume", "close", "limit", "link", "reload",
             "bench", "config", "journal", "aot-cache", "completion", "help", "version");
 
     /** Commands that need all other commands loaded. */
@@ -140,6 +141,7 @@ public final class Main implements Runnable {
             case "resume" -> new ResumeCommand();
             case "close" -> new CloseConnectionCommand();
             case "limit" -> new AddressLimitCommand();
+            case "link" -> new LinkCommand();
             case "reload" -> new ReloadCommand();
             case "bench" -> new BenchCommand();
             case "config" -> new ConfigCommand();

@@ -55,6 +55,7 @@ class CliDocsIT {
         Files.writeString(dir.resolve("orders.txt"), "one\ntwo\n");
         Path config = Files.writeString(dir.resolve("broker.yaml"), """
                 io-threads: 1
+                bridges: [{name: to-b, urls: ["amqp://127.0.0.1:1"], queues: [exports]}]
                 users:
                   - {name: guest, password: guest, role: administrator}
                   - {name: ann, password: espresso, role: monitor}

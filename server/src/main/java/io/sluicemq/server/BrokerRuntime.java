@@ -84,6 +84,7 @@ final class BrokerRuntime {
     private BrokerEngine engine;
     private UserRegistry users;
     private ConfigReloader reloader;
+    private LinkRuntime links;
     /** Null if HTTP is disabled, as is the next field. */
     private HttpServer http;
     private MetricsHttpRoutes metrics;
@@ -136,11 +137,13 @@ final class BrokerRuntime {
         users = new UserRegistry(config, started.stored(), started.users(), () -> usersChanged.forEach(Runnable::run));
         reloader = new ConfigReloader(this, started);
         FailureCountingAuthenticator authenticator = new FailureCountingAuthenticator(users.authenticator());
-        List<Protocol> protocols = ProtocolFactory.of(engine, authenticator, config);
+        BrokerAdmin operations = engine.operations(ProtocolFactory::toMessage);
+        links = new LinkRuntime(engine, operations, authenticator, loops, config);
+        links.apply(started.links()); // the queues of static bridges must exist before clients publish
+        List<Protocol> protocols = ProtocolFactory.of(engine, authenticator, config, links.engine().protocol());
         for (ListenerConfig listener : config.listeners()) {
             listeners.put(listener.name(), openListener(listener, protocols, config.limits()));
         }
-        BrokerAdmin operations = engine.operations(ProtocolFactory::toMessage);
         LocalServerAdmin server = new LocalServerAdmin(this, authenticator, engine.homeLoop(), operations,
                 new ServerMetricsCollector(loops, failures, listeners, authenticator, store, config.data()));
         openHttp(operations, server);
@@ -284,6 +287,10 @@ final class BrokerRuntime {
         return users;
     }
 
+    LinkRuntime links() {
+        return links;
+    }
+
     ConfigReloader reloader() {
         return reloader;
     }
@@ -379,10 +386,15 @@ final class BrokerRuntime {
     }
 
     private void closeConnections() {
-        CompletableFuture<?>[] closed = listeners.values().stream()
-                .map(listener -> listener.stop("the broker is stopping", CONNECTION_CLOSE_TIMEOUT))
-                .toArray(CompletableFuture[]::new);
-        awaitOrLog(CONNECTION_CLOSE_TIMEOUT.plus(FORCE_CLOSE_TIMEOUT), CompletableFuture.allOf(closed),
+        String reason = "the broker is stopping";
+        List<CompletableFuture<?>> closed = new ArrayList<>();
+        if (links != null) {
+            awaitOrLog(CONNECTION_CLOSE_TIMEOUT, links.engine().stop(), LogEvent.CONNECTIONS_ABORTED,
+                    "Links to other brokers did not drain before the shutdown timeout");
+            closed.add(links.close(reason, FORCE_CLOSE_TIMEOUT));
+        }
+        listeners.values().forEach(listener -> closed.add(listener.stop(reason, CONNECTION_CLOSE_TIMEOUT)));
+        awaitOrLog(CONNECTION_CLOSE_TIMEOUT.plus(FORCE_CLOSE_TIMEOUT), CompletableFuture.allOf(closed.toArray(CompletableFuture[]::new)),
                 LogEvent.CONNECTIONS_LEAKED,
                 "Connections still open after the shutdown timeout; closing them forcibly");
     }

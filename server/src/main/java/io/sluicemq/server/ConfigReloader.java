@@ -1,5 +1,6 @@
 package io.sluicemq.server;
 
+import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigLocation;
@@ -115,6 +116,7 @@ final class ConfigReloader {
         applied.retainAll(ReloadResult.RELOADABLE);
         needRestart.removeAll(ReloadResult.RELOADABLE);
         reloadTls(next, applied, needRestart);
+        reloadLinks(next, applied);
         applied.addAll(reverted);
         applied.addAll(hosts.reverted());
         hosts.needRestart()
@@ -124,6 +126,17 @@ final class ConfigReloader {
         LogEvent.CONFIGURATION_RELOADED.log(LOG, "{}", reload);
         AuditLogger.logChange(LogEvent.RELOAD_AUDIT, actor, reload.toString());
         return reload;
+    }
+
+    /** Also reports entries whose keys are unchanged but whose password or TLS files have new contents. */
+    private void reloadLinks(ReloadableConfig.LoadedConfig next, List<String> applied) {
+        runtime.links().apply(next.links());
+        for (LinkConfig link : next.links()) {
+            String key = link.policy().mode().kind() + "s";
+            if (!current.links().contains(link) && !applied.contains(key)) {
+                applied.add(key);
+            }
+        }
     }
 
     /** Applies changed TLS files to new connections. No other listener setting is reloadable. */

@@ -14,6 +14,7 @@ import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
+import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserView;
@@ -88,7 +89,12 @@ final class LocalServerAdmin implements ServerAdmin {
 
     @Override
     public CompletableFuture<ServerMetricsSnapshot> metrics() {
-        return metrics.collect();
+        return metrics.collect(links());
+    }
+
+    @Override
+    public LinkAdmin links() {
+        return broker.links().engine();
     }
 
     @Override

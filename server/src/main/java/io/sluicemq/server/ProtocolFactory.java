@@ -11,7 +11,6 @@ import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp091.Amqp091Options;
 import io.sluicemq.protocol.amqp091.Amqp091Protocol;
 import io.sluicemq.protocol.amqp10.Amqp10Options;
-import io.sluicemq.protocol.amqp10.Amqp10Protocol;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat;
 import io.sluicemq.protocol.amqp10.terminus.TerminusOptions;
 import io.sluicemq.selector.InvalidSelectorException;
@@ -33,10 +32,10 @@ final class ProtocolFactory {
     }
 
     /** Returns all protocols. The first is offered to a peer that sends an unknown protocol header. */
-    static List<Protocol> of(Broker broker, Authenticator authenticator, ServerConfig config) {
+    static List<Protocol> of(Broker broker, Authenticator authenticator, ServerConfig config, Protocol amqp10) {
         return List.of(
                 new Amqp091Protocol(broker, authenticator, amqp091(config.limits())),
-                new Amqp10Protocol(broker, authenticator, amqp10(config)));
+                amqp10);
     }
 
     /** Converts a message published through the admin API to AMQP 0-9-1. */
@@ -59,7 +58,7 @@ final class ProtocolFactory {
                 defaults.handshakeFrameMax());
     }
 
-    private static Amqp10Options amqp10(ServerConfig config) {
+    static Amqp10Options amqp10(ServerConfig config) {
         LimitsConfig limits = config.limits();
         TerminusOptions termini = new TerminusOptions(
                 config.amqp10().autoCreateQueues(), ProtocolFactory::selector, () -> UUID.randomUUID().toString());

@@ -5,6 +5,7 @@ import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.JournalMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ReadDelayMetrics;
+import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.store.Journal;
@@ -48,13 +49,13 @@ final class ServerMetricsCollector {
         this.dir = dir;
     }
 
-    CompletableFuture<ServerMetricsSnapshot> collect() {
+    CompletableFuture<ServerMetricsSnapshot> collect(LinkAdmin links) {
         Map<String, ListenerMetrics> counted = new LinkedHashMap<>();
         listeners.forEach((name, listener) -> counted.put(name, of(listener.counters())));
-        return loops.readDelays().thenApply(delays -> new ServerMetricsSnapshot(
+        return loops.readDelays().thenCombine(links.status(), (delays, status) -> new ServerMetricsSnapshot(
                 counted, logins.failedLogins(), failures.count(), loops.bufferBytes(),
                 delays.stream().map(each -> new ReadDelayMetrics(each.count(), each.nanos())).toList(),
-                Optional.ofNullable(store).map(each -> of(each.journal()))));
+                Optional.ofNullable(store).map(each -> of(each.journal())), status));
     }
 
     private static ListenerMetrics of(ListenerCounters counters) {

@@ -1,6 +1,7 @@
 package io.sluicemq.server;
 
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
+import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.broker.capacity.AddressState;
@@ -152,6 +153,12 @@ public final class SluiceMQ implements AutoCloseable {
     public List<AddressState> addressStates() {
         runtime.requireRunning();
         return BrokerRuntime.await(runtime.engine().addressStates(null, null, false), "collecting address states");
+    }
+
+    /** The status of the bridges and federations, including those that other brokers run on this one. */
+    public List<LinkStatus> links() {
+        runtime.requireRunning();
+        return BrokerRuntime.await(runtime.links().engine().status(), "collecting the status of links");
     }
 
     /** The broker's counters. Not an atomic snapshot under load. */

@@ -16,6 +16,7 @@ import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.AdminPublishRequest;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.base.Loop;
@@ -147,6 +148,9 @@ class LargeQueueListingIT {
                         (proxy, method, arguments) -> {
                             throw new AssertionError("unexpected call: " + method);
                         }),
+                "links", Proxy.newProxyInstance(
+                        LinkAdmin.class.getClassLoader(), new Class<?>[] {LinkAdmin.class},
+                        (proxy, method, arguments) -> CompletableFuture.completedFuture(List.of())),
                 "login", CompletableFuture.completedFuture(new AdminLogin(ANN.user(), Optional.of(AdminRole.MONITOR))));
         return (ServerAdmin) Proxy.newProxyInstance(
                 ServerAdmin.class.getClassLoader(), new Class<?>[] {ServerAdmin.class},

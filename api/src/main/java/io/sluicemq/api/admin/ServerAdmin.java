@@ -1,6 +1,7 @@
 package io.sluicemq.api.admin;
 
 import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.api.users.UserDirectory;
 import java.util.List;
 import java.util.Map;
@@ -29,6 +30,8 @@ public interface ServerAdmin {
     CompletableFuture<AdminLogin> login(String name, String password, Peer peer);
 
     UserDirectory users();
+
+    LinkAdmin links();
 
     /** Returns the effective settings by key, in reference order and without secrets. */
     Map<String, String> settings();

@@ -1,5 +1,6 @@
 package io.sluicemq.api.admin;
 
+import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.base.HistogramData;
 import java.util.List;
 import java.util.Map;
@@ -20,7 +21,8 @@ public record ServerMetricsSnapshot(
         long failedTasks,
         long networkBytes,
         List<ReadDelayMetrics> readDelays,
-        Optional<JournalMetrics> journal) {
+        Optional<JournalMetrics> journal,
+        List<LinkStatus> links) {
 
     /** One listener's connection and byte counts. */
     public record ListenerMetrics(

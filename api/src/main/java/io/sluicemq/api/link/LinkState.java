@@ -18,6 +18,11 @@ public enum LinkState {
     IN_DOUBT,
     FLOWING;
 
+    /** Whether messages are held up by a failure or a limit, as opposed to a lack of consumers. */
+    public boolean isBlocked() {
+        return this != FLOWING && this != NO_DEMAND && this != NO_CAPACITY;
+    }
+
     /** Returns the name shown to operators, such as {@code no-room}. */
     public String label() {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');

@@ -81,7 +81,7 @@ public final class DescribeCommand implements Callable<Integer> {
                 case EXCHANGES -> ResourceDescription.exchange(api, name);
                 case CONNECTIONS -> ResourceDescription.connection(api, name);
                 case ADDRESSES -> ResourceDescription.address(api, name);
-                case BINDINGS, CHANNELS, CONSUMERS, VHOSTS, USERS, EVENTS ->
+                case BINDINGS, CHANNELS, CONSUMERS, LINKS, VHOSTS, USERS, EVENTS ->
                     throw new IllegalStateException("unsupported resource kind: " + kind.plural());
             };
             output.print(description.json(), description::lines);

@@ -40,6 +40,7 @@ import tools.jackson.databind.node.ArrayNode;
             "  sluicemq get connections --filter 10.1.2. -o wide",
             "  sluicemq get bindings orders             the bindings of a queue",
             "  sluicemq get addresses --data data       all virtual hosts, without HTTP",
+            "  sluicemq get links                       bridges and federations",
             "  sluicemq get events slow_consumer"
         })
 public final class ListResourcesCommand implements Callable<Integer> {
@@ -119,11 +120,11 @@ public final class ListResourcesCommand implements Callable<Integer> {
         if (!socket.isSelected(broker)) {
             return broker.run(this::get);
         }
-        if (kind != ResourceKind.ADDRESSES || name != null) {
-            throw new ParameterException(spec.commandLine(), "--data is supported only for listing addresses");
+        if ((kind != ResourceKind.ADDRESSES && kind != ResourceKind.LINKS) || name != null) {
+            throw new ParameterException(spec.commandLine(), "--data is supported only for listing addresses and links");
         }
         allHosts = true;
-        return socket.run(() -> print(paged(query -> socket.request("addresses", query)), ""));
+        return socket.run(() -> print(paged(query -> socket.request(kind.plural(), query)), ""));
     }
 
     private int get(HttpApiClient api) {
@@ -132,7 +133,7 @@ public final class ListResourcesCommand implements Callable<Integer> {
             // Structured output is an object if the name identifies one resource, otherwise an array.
             boolean single =
                     kind != ResourceKind.BINDINGS && kind != ResourceKind.CONSUMERS && kind != ResourceKind.EVENTS
-                            && kind != ResourceKind.ADDRESSES;
+                            && kind != ResourceKind.ADDRESSES && kind != ResourceKind.LINKS;
             output.print(single ? found.getFirst() : array(found), table(found));
             return 0;
         }

@@ -22,7 +22,7 @@ import tools.jackson.databind.JsonNode;
         description = "Reload the configuration file of a running broker.",
         footer = {
             "",
-            "address-settings and virtual-host-limits apply immediately; changes that need a restart are listed.",
+            "Address settings, users and links apply immediately; changes that need a restart are listed.",
             "If the file is invalid, nothing is applied and the exit code is 2. --data defaults to ./data.",
             "",
             "  sluicemq reload --data /var/lib/sluicemq"

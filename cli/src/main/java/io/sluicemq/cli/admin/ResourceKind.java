@@ -181,6 +181,24 @@ enum ResourceKind {
         }
     },
 
+    LINKS("link", "l") {
+        @Override
+        void defineColumns() {
+            text("NAME", CellFormat.text("name"));
+            text("KIND", CellFormat.text("kind"));
+            text("QUEUE", CellFormat.text("queue"));
+            text("DIRECTION", CellFormat.text("direction"));
+            text("STATE", CellFormat.text("state"));
+            number("FOR", CellFormat.millis("since_ms"));
+            number("MESSAGES", CellFormat.text("messages"));
+            number("IN DOUBT", CellFormat.text("in_doubt"));
+            wideNumber("CREDIT", CellFormat.text("credit"));
+            wideNumber("UNSETTLED", CellFormat.text("unsettled"));
+            wideText("CONFIGURED HERE", CellFormat.flag("configured_here"));
+            text("PEER", CellFormat.text("peer"));
+            text("REASON", json -> CellFormat.text(json.path("reasons").path(0)));
+        }
+    },
     VHOSTS("vhost", "vh") {
         @Override
         void defineColumns() {
@@ -279,7 +297,7 @@ enum ResourceKind {
     /** Returns whether the API sorts, filters and paginates this kind. */
     boolean isPaged() {
         return switch (this) {
-            case QUEUES, EXCHANGES, BINDINGS, CONNECTIONS, CHANNELS, CONSUMERS, ADDRESSES -> true;
+            case QUEUES, EXCHANGES, BINDINGS, CONNECTIONS, CHANNELS, CONSUMERS, ADDRESSES, LINKS -> true;
             case VHOSTS, USERS, EVENTS -> false;
         };
     }

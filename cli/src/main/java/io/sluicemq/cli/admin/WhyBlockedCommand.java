@@ -3,6 +3,8 @@ package io.sluicemq.cli.admin;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.management.http.AddressReport;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -33,7 +35,7 @@ import tools.jackson.databind.JsonNode;
 public final class WhyBlockedCommand implements Callable<Integer> {
 
     @Parameters(arity = "0..1", paramLabel = "ADDRESS|CONNECTION",
-            description = "An address, or part of a connection name.")
+            description = "An address, a bridge or federation, or part of a connection name.")
     private String subject;
 
     @Mixin
@@ -54,7 +56,21 @@ public final class WhyBlockedCommand implements Callable<Integer> {
     }
 
     private int print(JsonNode response) {
-        output.print(response, () -> BlockedProducerReport.lines(AddressReport.fromJson(response), subject));
+        output.print(response, () -> lines(response));
         return 0;
+    }
+
+    private List<String> lines(JsonNode response) {
+        AddressReport report = AddressReport.fromJson(response);
+        List<String> links = LinkReport.lines(response);
+        if (subject != null && !links.isEmpty() && report.addresses().isEmpty() && report.alarm() == null) {
+            return links;
+        }
+        List<String> lines = new ArrayList<>(BlockedProducerReport.lines(report, subject));
+        if (!links.isEmpty()) {
+            lines.add("");
+            lines.addAll(links);
+        }
+        return lines;
     }
 }

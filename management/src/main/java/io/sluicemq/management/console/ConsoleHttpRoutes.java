@@ -28,6 +28,7 @@ public final class ConsoleHttpRoutes {
             "pages/events.js",
             "pages/exchanges.js",
             "pages/flow.js",
+            "pages/links.js",
             "pages/overview.js",
             "pages/queue.js",
             "pages/queues.js",

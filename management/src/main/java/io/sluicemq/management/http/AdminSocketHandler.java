@@ -24,6 +24,8 @@ import tools.jackson.databind.node.ObjectNode;
  * <pre>
  * {"command": "why", …}          GET /api/why; the other fields are query parameters
  * {"command": "addresses", …}    GET /api/addresses, always paginated
+ * {"command": "links", …}        GET /api/links, always paginated
+ * {"command": "release", …}      releases the in-doubt messages of the link "name"
  * {"command": "reload"}          POST /api/reload, or "problems" if the file is invalid
  * {"command": "users"}           reloads the users file: the number of "users", or "problems"
  * </pre>
@@ -36,12 +38,14 @@ public final class AdminSocketHandler implements AdminSocket.Handler {
             UserPrincipal.named("local user", UserAccess.ALL), Optional.of(AdminRole.ADMINISTRATOR));
     private final BrokerAdmin broker;
     private final FlowControlHttpRoutes routes;
+    private final LinkHttpRoutes links;
     private final IntSupplier reloadUsers;
 
     /** @param reloadUsers returns the user count, or throws IllegalArgumentException with one line per problem */
     public AdminSocketHandler(BrokerAdmin broker, ServerAdmin server, IntSupplier reloadUsers) {
         this.broker = broker;
         this.routes = new FlowControlHttpRoutes(broker, new BrokerSnapshotCache(broker), server);
+        this.links = new LinkHttpRoutes(broker, server);
         this.reloadUsers = reloadUsers;
     }
 
@@ -51,10 +55,12 @@ public final class AdminSocketHandler implements AdminSocket.Handler {
         return switch (command) {
             case "why" -> query(call -> routes.why(call, false), request);
             case "addresses" -> query(routes::addresses, request);
+            case "links" -> query(links::all, request);
+            case "release" -> query(links::releaseByName, request);
             case "reload" -> reload(() -> call(routes::reload, request));
             case "users" -> reload(() -> ApiJson.object().put("users", reloadUsers.getAsInt()));
             default -> throw new IllegalArgumentException(
-                    "unknown command '" + command + "': expected one of why, addresses, reload, users");
+                    "unknown command '" + command + "': expected one of why, addresses, links, release, reload, users");
         };
     }
 

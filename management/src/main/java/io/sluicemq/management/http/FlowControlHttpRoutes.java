@@ -18,6 +18,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes for addresses, blocked producers, events and settings. */
 final class FlowControlHttpRoutes {
@@ -25,6 +26,7 @@ final class FlowControlHttpRoutes {
     private final BrokerAdmin broker;
     private final BrokerSnapshotCache snapshots;
     private final ServerAdmin server;
+    private final LinkHttpRoutes links;
 
     private final ListPaginator<AddressView> listing = new ListPaginator<>(
             AddressView::address,
@@ -46,6 +48,7 @@ final class FlowControlHttpRoutes {
         this.broker = broker;
         this.snapshots = snapshots;
         this.server = server;
+        this.links = new LinkHttpRoutes(broker, server);
     }
 
     List<HttpRoute> routes() {
@@ -135,8 +138,10 @@ final class FlowControlHttpRoutes {
                 .limit(ListPaginator.MAX_UNPAGED)
                 .toList();
         ResourceAlarmView alarm = call.await(alarmFuture).orElse(null);
-        return ApiResponse.of(
-                new AddressReport(visible, omitted, alarm, alarm == null ? List.of() : visibleHolders(call)).toJson());
+        ObjectNode report =
+                new AddressReport(visible, omitted, alarm, alarm == null ? List.of() : visibleHolders(call)).toJson();
+        links.explain(call, visible, report);
+        return ApiResponse.of(report);
     }
 
     private List<ResourceHolderView> visibleHolders(ApiRequest call) {

@@ -41,13 +41,15 @@ final class FlowMapHttpRoutes {
 
     private final BrokerAdmin broker;
     private final BrokerSnapshotCache snapshots;
+    private final LinkHttpRoutes links;
 
     /** Identifies a queue or an exchange; unique only within one kind. */
     private record NodeId(String virtualHost, String name) {}
 
-    FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots) {
+    FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, LinkHttpRoutes links) {
         this.broker = broker;
         this.snapshots = snapshots;
+        this.links = links;
     }
 
     List<HttpRoute> routes() {
@@ -116,6 +118,11 @@ final class FlowMapHttpRoutes {
                         .put("blocked", found.blocked())
                         .put("since_ms", found.sinceMillis()),
                 () -> json.putNull("shortage"));
+        links.append(call, json, row -> {
+            NodeId node = new NodeId(row.virtualHost(), row.queue());
+            return queues.contains(node) || exchanges.containsKey(node)
+                    || (name == null && row.isBlocked() && hosts.contains(row.virtualHost()));
+        });
         json.put("connections", connections.size());
         json.set("left_out", omitted.put("queues", selection.omitted().queues()));
         json.set("rest", rest(selection.omitted()));

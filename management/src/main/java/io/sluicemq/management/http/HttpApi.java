@@ -45,7 +45,9 @@ public final class HttpApi {
         routes.addAll(new BindingHttpRoutes(broker).routes());
         routes.addAll(new ConnectionHttpRoutes(broker, snapshots, server.nodeName()).routes());
         routes.addAll(new FlowControlHttpRoutes(broker, snapshots, server).routes());
-        routes.addAll(new FlowMapHttpRoutes(broker, snapshots).routes());
+        LinkHttpRoutes links = new LinkHttpRoutes(broker, server);
+        routes.addAll(links.routes());
+        routes.addAll(new FlowMapHttpRoutes(broker, snapshots, links).routes());
         routes.addAll(extraRoutes);
         routes.add(OpenApiGenerator.route(server.version(), () -> router().routes()));
         this.router = new HttpRouter(routes);

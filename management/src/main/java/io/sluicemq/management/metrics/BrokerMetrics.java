@@ -26,7 +26,7 @@ final class BrokerMetrics {
 
     static final List<MetricDefinition> ALL = Stream.of(
             broker(), messages(), producers(), memory(), slowConsumers(), clients(), loops(), journal(), queues(),
-            addresses()).flatMap(List::stream).toList();
+            addresses(), LinkMetrics.ALL).flatMap(List::stream).toList();
 
     private BrokerMetrics() {}
 

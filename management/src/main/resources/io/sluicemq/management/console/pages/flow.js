@@ -6,6 +6,7 @@ import * as f from '../format.js';
 import {
     chip, exchangeLink, exchangeName, usageOf, usageMeter, usageText, link, severity, panel, table, title,
 } from '../components.js';
+import {linkId, linksPanel, stateText} from './links.js';
 import {explainBlocking} from './why.js';
 
 const WIDTH = 1120;
@@ -36,6 +37,7 @@ export const flow = {
                 data.shortage ? chip('bad', 'resource alarm') : blocking.length > 0
                     ? chip('bad', f.blockedProducers(blocking.reduce((sum, each) => sum + each.waiting.length, 0)))
                     : chip('good', 'no blocked producers'),
+                data.links.some(each => each.blocked) && chip('bad', f.plural(data.links.filter(each => each.blocked).length, 'blocked link')),
                 focused && h('div', {class: 'actions'}, h('a', {class: 'button', href: '#/flow'}, 'Show all'),
                     h('a', {class: 'button', href: pageOf(route.rest)}, 'Details'))),
             !focused && kind === undefined && hosts.length > 1 && h('form', {class: 'filters', onsubmit: event => event.preventDefault()},
@@ -55,6 +57,7 @@ export const flow = {
                     key(),
                     rest(data),
                 ]),
+            linksPanel(data),
             asTable(data, graph),
         ];
     },
@@ -80,6 +83,9 @@ function computeRates(data, state) {
     for (const each of data.consumers) {
         each.rate = measured(['c', each.channel_details.connection_name, each.queue.vhost, each.queue.name, each.consumer_tag]
             .join('\0'), each.acknowledged);
+    }
+    for (const each of data.links) {
+        each.rate = measured(linkId(each) + each.queue, each.messages);
     }
     state.counted = {at: data.at, sums};
     estimateAutoAckRates(data);
@@ -178,7 +184,16 @@ function graphOf(data) {
         }
         to.id = 'to ' + to.id;
     }
-    const nodes = [...producers, ...exchanges, ...queues, ...consumers];
+    const links = [...groupBy(data.links, linkId)].map(([id, members]) => ({
+        id, members, column: members[0].direction === 'out' ? 3 : 0, name: members[0].kind + ' ' + members[0].name,
+        peer: members[0].peer, href: '#/flow', blocked: members.some(each => each.blocked), rate: sum(members, each => each.rate),
+    }));
+    for (const each of data.links) {
+        const local = nodeId(each.messages_ready === null ? 'exchange' : 'queue', each.vhost, each.queue);
+        const [from, to] = each.direction === 'out' ? [local, linkId(each)] : [linkId(each), local];
+        edges.push({from, to, rate: each.rate, blocked: each.blocked});
+    }
+    const nodes = [...producers, ...exchanges, ...queues, ...consumers, ...links];
     const byId = new Map(nodes.map(each => [each.id, each]));
     return {nodes, edges: edges.filter(each => byId.has(each.from) && byId.has(each.to) && each.from !== each.to), byId};
 }
@@ -254,6 +269,13 @@ function pointAt(a, b, bend, t) {
 
 /** Returns a node's subtitle, status marker and rate. */
 function nodeText(each) {
+    if (each.peer !== undefined) {
+        return {
+            detail: each.peer,
+            mark: each.blocked ? '‖ ' + stateText(each.members.find(member => member.blocked)) : '',
+            right: each.rate === null ? '' : f.rate(each.rate),
+        };
+    }
     if (each.column === 0) {
         const product = each.members[0].product;
         return {

@@ -1,0 +1,47 @@
+package io.sluicemq.server;
+
+import io.sluicemq.api.Authenticator;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.link.LinkConfig;
+import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.protocol.amqp10.bridge.BrokerLinkEngine;
+import io.sluicemq.protocol.amqp10.bridge.LinkEnvironment;
+import io.sluicemq.security.SaslClients;
+import io.sluicemq.server.config.ServerConfig;
+import io.sluicemq.transport.NettyLoopGroup;
+import io.sluicemq.transport.TcpConnector;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/** Connects the link engine to the network and owns the threads that it needs. Thread-safe. */
+final class LinkRuntime {
+
+    private final TcpConnector connector;
+    private final SaslClients sasl = new SaslClients();
+    private final BrokerLinkEngine engine;
+
+    LinkRuntime(
+            BrokerEngine broker, BrokerAdmin admin, Authenticator authenticator, NettyLoopGroup loops,
+            ServerConfig config) {
+        connector = new TcpConnector(loops, config.limits().handshakeTimeout());
+        engine = new BrokerLinkEngine(new LinkEnvironment(
+                broker, admin, authenticator, ProtocolFactory.amqp10(config), loops.all(), connector, sasl,
+                ProtocolFactory.formats(), System.nanoTime()));
+    }
+
+    BrokerLinkEngine engine() {
+        return engine;
+    }
+
+    /** Waits until changed entries have drained and new ones have started, but not until they are connected. */
+    void apply(List<LinkConfig> links) {
+        BrokerRuntime.await(engine.apply(links), "applying bridges and federations");
+    }
+
+    /** Closes the outbound connections that remain after {@link BrokerLinkEngine#stop}. */
+    CompletableFuture<Void> close(String reason, Duration timeout) {
+        sasl.close();
+        return connector.stop(reason, timeout);
+    }
+}
