@@ -18,6 +18,7 @@
     <module>campaign</module>
     <module>hostile</module>
     <module>interop</module>
+    <module>peers</module>
     <module>crash</module>
     <module>simulation</module>
     <module>console</module>

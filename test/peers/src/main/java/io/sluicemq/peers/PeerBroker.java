@@ -1,0 +1,25 @@
+package io.sluicemq.peers;
+
+/** A running broker of another product that accepts AMQP 1.0 on loopback, as guest with the password guest. */
+interface PeerBroker {
+
+    int port();
+
+    /** Whether the broker creates a queue when a link attaches to it. */
+    default boolean createsQueues() {
+        return true;
+    }
+
+    /** Creates a queue unless {@link #createsQueues} is true. */
+    default void declare(String queue) throws Exception {}
+
+    default boolean appliesSelectors() {
+        return true;
+    }
+
+    default String queueAddress(String queue) {
+        return queue;
+    }
+
+    void stop() throws Exception;
+}

@@ -1,0 +1,207 @@
+package io.sluicemq.peers;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.rabbitmq.client.AMQP;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.link.LinkStatus;
+import jakarta.jms.DeliveryMode;
+import jakarta.jms.JMSConsumer;
+import jakarta.jms.JMSContext;
+import jakarta.jms.JMSException;
+import jakarta.jms.Message;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.IntPredicate;
+import java.util.stream.IntStream;
+
+/** The checks that every peer product must pass. Each uses its own queues. */
+final class PeerScenarios {
+
+    private static final int MESSAGES = 120;
+
+    /** One message spans several frames with every product. */
+    private static final int LARGE_INDEX = 7;
+
+    private final PeerBroker peer;
+
+    @FunctionalInterface
+    interface Scenario {
+        void run() throws Exception;
+    }
+
+    PeerScenarios(PeerBroker peer) {
+        this.peer = peer;
+    }
+
+    Map<String, Scenario> all() {
+        Map<String, Scenario> all = new LinkedHashMap<>();
+        all.put("federation in batches", () -> federate("batches.größe", "0"));
+        all.put("federation with a fixed window", () -> federate("window", "16KiB"));
+        all.put("federation leaves the backlog upstream", this::leaveBacklog);
+        all.put("federation with a selector", this::select);
+        for (String type : List.of("always-sync", "always-async", "auto")) {
+            all.put("bridge, " + type, () -> bridge(type));
+        }
+        all.put("bridge from an AMQP 0-9-1 producer", this::convert);
+        if (!peer.createsQueues()) {
+            all.put("missing remote queue", this::missingQueue);
+        }
+        all.put("on-demand is refused", () -> refused("guest", "on-demand", "forward"));
+        all.put("wrong password", () -> refused("hunter2", "always", "login"));
+        return all;
+    }
+
+    private LinkedBroker link(String list, String queue, String keys) throws Exception {
+        peer.declare(queue);
+        return new LinkedBroker(peer, list, "guest", "queues: [" + queue + "], " + keys);
+    }
+
+    private void federate(String queue, String window) throws Exception {
+        try (LinkedBroker link = link("federations", queue, "consumer-window-size: " + window)) {
+            send(link.remote, peer.queueAddress(queue));
+            expect(link, consumer(link.local, queue), index -> true);
+            link.local.close();
+            link.broker.stop();
+
+            // Any message that was not acknowledged upstream would come first.
+            link.remote.createProducer().send(link.remote.createQueue(peer.queueAddress(queue)), "last");
+            assertThat(next(link, consumer(link.remote, peer.queueAddress(queue))).getBody(String.class)).isEqualTo("last");
+        }
+    }
+
+    private void leaveBacklog() throws Exception {
+        try (LinkedBroker link = link("federations", "backlog", "consumer-window-size: 0")) {
+            send(link.remote, peer.queueAddress("backlog"));
+            try (JMSConsumer consumer = consumer(link.local, "backlog")) {
+                next(link, consumer);
+            }
+            JMSConsumer upstream = consumer(link.remote, peer.queueAddress("backlog"));
+            for (int i = 0; i < MESSAGES - 50; i++) {
+                next(link, upstream);
+            }
+        }
+    }
+
+    private void select() throws Exception {
+        try (LinkedBroker link = link("federations", "selected", "consumer-window-size: 0")) {
+            send(link.remote, peer.queueAddress("selected"));
+            expect(link, link.local.createConsumer(link.local.createQueue("selected"), "n >= 100"), index -> index >= 100);
+
+            JMSConsumer rest = peer.appliesSelectors()
+                    ? consumer(link.remote, peer.queueAddress("selected"))
+                    : consumer(link.local, "selected");
+            expect(link, rest, index -> index < 100);
+        }
+    }
+
+    private void bridge(String type) throws Exception {
+        try (LinkedBroker link = link("bridges", type, "forward: always, prefetch-size: 10, remote-dispatch-type: " + type)) {
+            send(link.local, type);
+            expect(link, consumer(link.remote, peer.queueAddress(type)), index -> true);
+            link.awaitStatus(status -> {
+                assertThat(status.sent()).isEqualTo(MESSAGES);
+                assertThat(status.links()).extracting(LinkStatus.Destination::unsettled).containsExactly(0L);
+            });
+        }
+    }
+
+    private void convert() throws Exception {
+        try (LinkedBroker link = link("bridges", "converted", "forward: always")) {
+            ConnectionFactory factory = new ConnectionFactory();
+            factory.setUri(link.broker.amqpUri(LinkedBroker.USER, LinkedBroker.USER, "/"));
+            byte[] body = {1, 2, 3};
+            try (Connection connection = factory.newConnection()) {
+                AMQP.BasicProperties properties = new AMQP.BasicProperties.Builder()
+                        .deliveryMode(2)
+                        .userId(LinkedBroker.USER)
+                        .correlationId("c1")
+                        .expiration("600000")
+                        .headers(Map.of("n", 5, "x-trace", "t", "nested", Map.of("a", List.of(1))))
+                        .build();
+                var channel = connection.createChannel();
+                channel.queueDeclare("converted", true, false, false, Map.of());
+                channel.basicPublish("", "converted", properties, body);
+            }
+
+            Message message = next(link, consumer(link.remote, peer.queueAddress("converted")));
+            assertThat(message.getBody(byte[].class)).isEqualTo(body);
+            assertThat(message.getIntProperty("n")).isEqualTo(5);
+            assertThat(message.getJMSCorrelationID()).isEqualTo("c1");
+            assertThat(message.getJMSExpiration()).isPositive();
+        }
+    }
+
+    private void missingQueue() throws Exception {
+        peer.declare("present");
+        try (LinkedBroker link = new LinkedBroker(peer, "bridges", "guest", "queues: [missing, present], forward: always")) {
+            send(link.local, "missing");
+            send(link.local, "present");
+            expect(link, consumer(link.remote, peer.queueAddress("present")), index -> true);
+            link.awaitStatus(status -> assertThat(status.links()).anySatisfy(each -> {
+                assertThat(each.state()).isEqualTo(LinkState.REFUSED);
+                assertThat(each.reasons().toString()).contains("missing");
+            }));
+
+            peer.declare("missing");
+            expect(link, consumer(link.remote, peer.queueAddress("missing")), index -> true);
+        }
+    }
+
+    private void refused(String password, String forward, String reason) throws Exception {
+        try (LinkedBroker link = new LinkedBroker(peer, "bridges", password, "queues: [kept], forward: " + forward)) {
+            link.local.createProducer().send(link.local.createQueue("kept"), "kept");
+            link.awaitStatus(status -> {
+                assertThat(status.reason()).contains(reason).doesNotContain("hunter2");
+                assertThat(status.state()).isEqualTo(LinkState.REFUSED);
+            });
+            assertThat(next(link, consumer(link.local, "kept")).getBody(String.class)).isEqualTo("kept");
+        }
+    }
+
+    private static void send(JMSContext context, String queue) {
+        for (int i = 0; i < MESSAGES; i++) {
+            context.createProducer().setProperty("n", i).setDeliveryMode(mode(i)).send(context.createQueue(queue), body(i));
+        }
+    }
+
+    /** ActiveMQ may reorder persistent and transient messages, so order is checked within each kind. */
+    private static void expect(LinkedBroker link, JMSConsumer consumer, IntPredicate wanted) throws JMSException {
+        List<Integer> expected = IntStream.range(0, MESSAGES).filter(wanted).boxed().toList();
+        List<Integer> received = new ArrayList<>();
+        while (received.size() < expected.size()) {
+            Message message = next(link, consumer);
+            int index = message.getIntProperty("n");
+            assertThat(message.getBody(String.class)).isEqualTo(body(index));
+            assertThat(message.getJMSDeliveryMode()).isEqualTo(mode(index));
+            received.add(index);
+        }
+        received.sort(Comparator.comparingInt(PeerScenarios::mode));
+        assertThat(received).isEqualTo(expected);
+    }
+
+    private static int mode(int index) {
+        return index < MESSAGES / 2 ? DeliveryMode.NON_PERSISTENT : DeliveryMode.PERSISTENT;
+    }
+
+    private static String body(int index) {
+        return ("message " + index).repeat(index == LARGE_INDEX ? 150_000 : 1);
+    }
+
+    private static JMSConsumer consumer(JMSContext context, String queue) {
+        return context.createConsumer(context.createQueue(queue));
+    }
+
+    private static Message next(LinkedBroker link, JMSConsumer consumer) {
+        Message message = consumer.receive(LinkedBroker.TIMEOUT.toMillis());
+        if (message == null) {
+            throw new AssertionError("Timeout waiting for a message: " + link.status());
+        }
+        return message;
+    }
+}

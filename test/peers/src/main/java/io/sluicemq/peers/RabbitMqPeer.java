@@ -1,0 +1,121 @@
+package io.sluicemq.peers;
+
+import static org.awaitility.Awaitility.await;
+
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import jakarta.jms.IllegalStateException;
+import java.io.File;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/** A RabbitMQ 4 node in a temporary directory, isolated from any system node. */
+final class RabbitMqPeer implements PeerBroker {
+
+    private final int port = freePort();
+    private final Path directory = Files.createTempDirectory("sluicemq-rabbitmq");
+    private final List<Process> processes = new ArrayList<>();
+    private final ConnectionFactory factory = new ConnectionFactory();
+    private final String queueType;
+
+    RabbitMqPeer(String queueType) throws IOException {
+        this.queueType = queueType;
+        factory.setHost("127.0.0.1");
+        factory.setPort(port);
+    }
+
+    /** Starts the node from a directory with {@code rabbitmq-server} and Erlang's programs; returns its version. */
+    String start(Path bin) throws Exception {
+        ProcessBuilder builder = new ProcessBuilder()
+                .redirectErrorStream(true)
+                .redirectOutput(ProcessBuilder.Redirect.appendTo(directory.resolve("output").toFile()));
+        Map<String, String> environment = builder.environment();
+        environment.put("PATH", bin + File.pathSeparator + System.getenv("PATH"));
+        environment.put("HOME", directory.toString());
+        environment.put("ERL_EPMD_PORT", Integer.toString(freePort()));
+        environment.put("RABBITMQ_NODENAME", "sluicemq-peer@localhost");
+        environment.put("RABBITMQ_NODE_IP_ADDRESS", "127.0.0.1");
+        environment.put("RABBITMQ_NODE_PORT", Integer.toString(port));
+        environment.put("RABBITMQ_DIST_PORT", Integer.toString(freePort()));
+        environment.put("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "-kernel inet_dist_use_interface {127,0,0,1}");
+        environment.put("RABBITMQ_MNESIA_BASE", directory.resolve("data").toString());
+        environment.put("RABBITMQ_LOG_BASE", directory.resolve("log").toString());
+        environment.put("RABBITMQ_ENABLED_PLUGINS_FILE", Files.writeString(directory.resolve("plugins"), "[].").toString());
+        environment.put("RABBITMQ_CONFIG_FILE", Files.createFile(directory.resolve("rabbitmq.conf")).toString());
+        environment.put("RABBITMQ_CONF_ENV_FILE", "/dev/null");
+        environment.put("RUNNING_UNDER_SYSTEMD", "true"); // makes the script exec the Erlang VM
+        // A port mapper that the node started itself would outlive it.
+        processes.add(builder.command(bin.resolve("epmd").toString(), "-address", "127.0.0.1").start());
+        Process node = builder.command(bin.resolve("rabbitmq-server").toString()).start();
+        processes.add(node);
+        return await().atMost(Duration.ofMinutes(2))
+                .ignoreExceptionsInstanceOf(IOException.class)
+                .until(() -> version(node), version -> true);
+    }
+
+    private String version(Process node) throws Exception {
+        if (!node.isAlive()) {
+            throw new IllegalStateException("RabbitMQ exited: " + Files.readString(directory.resolve("output")));
+        }
+        try (Connection connection = factory.newConnection()) {
+            return String.valueOf(connection.getServerProperties().get("version"));
+        }
+    }
+
+    private static int freePort() throws IOException {
+        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            return socket.getLocalPort();
+        }
+    }
+
+    @Override
+    public int port() {
+        return port;
+    }
+
+    @Override
+    public boolean createsQueues() {
+        return false;
+    }
+
+    @Override
+    public boolean appliesSelectors() {
+        return false;
+    }
+
+    @Override
+    public void declare(String queue) throws Exception {
+        try (Connection connection = factory.newConnection()) {
+            connection.createChannel().queueDeclare(queue, true, false, false, Map.of("x-queue-type", queueType));
+        }
+    }
+
+    @Override
+    public String queueAddress(String queue) {
+        return "/queues/" + URLEncoder.encode(queue, StandardCharsets.UTF_8);
+    }
+
+    @Override
+    public void stop() throws Exception {
+        for (Process process : processes.reversed()) {
+            process.descendants().forEach(ProcessHandle::destroyForcibly);
+            process.destroyForcibly().waitFor();
+        }
+        try (Stream<Path> files = Files.walk(directory)) {
+            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+                Files.delete(file);
+            }
+        }
+    }
+}
