@@ -6,7 +6,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Topics, subscriptions and auto-created queues, for protocols whose clients do not declare exchanges and bindings.
+ * Topics, subscriptions, and temporary and auto-created destinations, for protocols without exchanges and bindings.
  * Each operation runs with the permissions of its {@link BrokerSession}, on that session's event loop.
  */
 @LoopOwned
@@ -31,6 +31,27 @@ public interface AddressOperations {
 
     /** Returns whether the queue exists, even if another connection has locked it. */
     boolean queueExists(String name);
+
+    /**
+     * Parses {@code address::queue}. Returns null for any other name, and if a destination has the literal name.
+     *
+     * @param topic whether the client uses the name as a topic
+     */
+    @Nullable
+    QualifiedQueueName qualifiedName(String name, boolean topic);
+
+    /** Creates a queue that only this session can consume from and that ends with it, and returns the name. */
+    void createTemporaryQueue(Callback<String> callback);
+
+    /**
+     * Creates a topic that ends with this session, and returns its name.
+     *
+     * @param id an unguessable part of the name: whoever knows the name may use the topic
+     */
+    void createTemporaryTopic(String id, Callback<String> callback);
+
+    /** Deletes a temporary queue or topic of this session. Succeeds if it no longer exists. */
+    void deleteTemporary(String name, Callback<@Nullable Void> callback);
 
     /** Creates a durable queue unless it exists. Fails with {@link BrokerError.NotFound} for a reserved name. */
     void autoCreateQueue(String name, Callback<@Nullable Void> callback);

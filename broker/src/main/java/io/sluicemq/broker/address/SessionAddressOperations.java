@@ -3,6 +3,7 @@ package io.sluicemq.broker.address;
 import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.QualifiedQueueName;
 import io.sluicemq.api.SubscriptionInfo;
 import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
@@ -12,7 +13,10 @@ import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 
 /** Changes the topology only through its session, which authorizes each step. */
@@ -21,6 +25,8 @@ public final class SessionAddressOperations implements AddressOperations {
 
     /** Queues with this prefix are never auto-created. */
     private static final String RESERVED_PREFIX = "amq.";
+
+    private static final String SEPARATOR = "::";
 
     private record Continuation<T>(Consumer<T> then, Consumer<BrokerError> otherwise) implements Callback<T> {
 
@@ -37,6 +43,7 @@ public final class SessionAddressOperations implements AddressOperations {
 
     private final TopologyOperations session;
     private final VirtualHost host;
+    private final Set<String> temporaryTopics = new HashSet<>(0);
 
     public SessionAddressOperations(TopologyOperations session, VirtualHost host) {
         this.session = session;
@@ -54,6 +61,57 @@ public final class SessionAddressOperations implements AddressOperations {
     @Override
     public boolean queueExists(String name) {
         return host.table().queue(name) != null;
+    }
+
+    @Override
+    public QualifiedQueueName qualifiedName(String name, boolean topic) {
+        int at = name.indexOf(SEPARATOR);
+        if (at <= 0 || name.endsWith(SEPARATOR) || queueExists(name) || host.table().exchange(name) != null) {
+            return null;
+        }
+        String address = name.substring(0, at);
+        String queue = name.substring(at + SEPARATOR.length());
+        return new QualifiedQueueName(address, queue, topic || !address.equals(queue));
+    }
+
+    @Override
+    public void createTemporaryQueue(Callback<String> callback) {
+        session.declareQueue(
+                new QueueSpec("", false, true, false, WITH_PRIORITIES),
+                new Continuation<>(status -> callback.onSuccess(status.name()), callback::onFailure));
+    }
+
+    @Override
+    public void createTemporaryTopic(String id, Callback<String> callback) {
+        String name = TopologyOperations.TEMPORARY_TOPIC_PREFIX + id;
+        temporaryTopics.add(name); // first, because the session may close before the response
+        session.declareExchange(
+                new TopologyOperations.ExchangeSpec(name, "fanout", false, false, false, Map.of()),
+                new Continuation<>(declared -> callback.onSuccess(name), error -> {
+                    temporaryTopics.remove(name);
+                    callback.onFailure(error);
+                }));
+    }
+
+    @Override
+    public void deleteTemporary(String name, Callback<Void> callback) {
+        Consumer<BrokerError> failed = error -> {
+            if (error instanceof BrokerError.NotFound) {
+                callback.onSuccess(null);
+            } else {
+                callback.onFailure(error);
+            }
+        };
+        if (temporaryTopics.remove(name)) {
+            session.deleteExchange(name, false, new Continuation<>(callback::onSuccess, failed));
+        } else {
+            session.deleteQueue(name, false, false, new Continuation<>(count -> callback.onSuccess(null), failed));
+        }
+    }
+
+    /** Returns the topics that the session must delete when it closes. */
+    public List<String> temporaryTopics() {
+        return List.copyOf(temporaryTopics);
     }
 
     @Override

@@ -127,6 +127,11 @@ public final class AddressSettings {
             return rule.maxBytes() != null || rule.maxMessages() != null || rule.pageLimitBytes() != null;
         }
 
+        /** Whether it limits particular addresses, as opposed to providing defaults for queues and topics alike. */
+        boolean setsSpecificLimits() {
+            return (setsSize() || rule.policy() != null) && (type != null || !startsWithWildcard());
+        }
+
         boolean startsWithWildcard() {
             String word = pattern.words()[0];
             return word.equals(AddressPattern.ANY_WORD) || word.equals(AddressPattern.ANY_WORDS);
@@ -238,6 +243,28 @@ public final class AddressSettings {
                 : limits;
     }
 
+    /** Returns false if {@link #inheritedLimitsOf} is always unlimited. */
+    public boolean hasInheritableLimits() {
+        return bySpecificity.stream().anyMatch(Entry::setsSpecificLimits);
+    }
+
+    /**
+     * Returns the ring or page limits that a binding passes on to its queue. They are unlimited if the source has
+     * another policy, or if the queue has limits of its own.
+     */
+    public AddressLimits inheritedLimitsOf(String queue, String exchange, String bindingKey) {
+        List<Entry> source =
+                exchange.equals(TOPIC_EXCHANGE) ? matching(bindingKey, RoutingType.MULTICAST, true) : List.of();
+        if (source.stream().noneMatch(Entry::setsSpecificLimits)) {
+            source = matching(exchange, RoutingType.MULTICAST);
+        }
+        AddressLimits limits = merge(source);
+        boolean inherited = (limits.policy() == AddressFullPolicy.RING || limits.policy() == AddressFullPolicy.PAGE)
+                && source.stream().anyMatch(Entry::setsSpecificLimits)
+                && matching(queue, RoutingType.ANYCAST).stream().noneMatch(Entry::setsSpecificLimits);
+        return inherited ? limits : AddressLimits.UNLIMITED;
+    }
+
     /** Returns the most specific pattern that sets a size for the topic, which must be limited. */
     String limitingPatternOf(String topic) {
         return sizeEntry(matching(topic, RoutingType.MULTICAST)).pattern().toString();
@@ -302,7 +329,16 @@ public final class AddressSettings {
 
     /** Returns the most specific slow-consumer settings matching the queue's name, or null. */
     public SlowConsumerSettings slowConsumerSettingsByName(String queue) {
-        for (Entry entry : matching(queue, RoutingType.ANYCAST)) {
+        return firstSlowConsumerSettings(matching(queue, RoutingType.ANYCAST));
+    }
+
+    /** Like {@link #slowConsumerSettingsByName(String)}; a subscription also matches by its topic's name. */
+    public SlowConsumerSettings slowConsumerSettingsByName(QueueSpec queue) {
+        return firstSlowConsumerSettings(matching(queue));
+    }
+
+    private static SlowConsumerSettings firstSlowConsumerSettings(List<Entry> matching) {
+        for (Entry entry : matching) {
             if (entry.rule().consumer() != null) {
                 return entry.rule().consumer();
             }
@@ -329,6 +365,11 @@ public final class AddressSettings {
 
     /** Returns the matching entries, most specific first. */
     private List<Entry> matching(String address, RoutingType type) {
+        return matching(address, type, false);
+    }
+
+    /** @param bindingKey whether the address is a binding key, all of whose topics an entry must match */
+    private List<Entry> matching(String address, RoutingType type, boolean bindingKey) {
         if (bySpecificity.isEmpty()) {
             return List.of();
         }
@@ -338,7 +379,9 @@ public final class AddressSettings {
             Set<Node> next = new LinkedHashSet<>();
             for (Node node : reached) {
                 reach(node.words.get(word), next);
-                reach(node.anyWord, next);
+                if (!bindingKey || !word.equals(AddressPattern.ANY_WORDS)) {
+                    reach(node.anyWord, next);
+                }
                 if (node.repeats) {
                     reach(node, next);
                 }

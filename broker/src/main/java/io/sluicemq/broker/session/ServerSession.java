@@ -83,6 +83,7 @@ public final class ServerSession
     private final boolean admin;
     private final Authorizer authorizer;
     private final OutputStallDetector stallDetector;
+    private final SessionAddressOperations addresses;
     private boolean usesNoLocal;
     private final SessionAlarmState alarm;
     private boolean closed;
@@ -107,6 +108,7 @@ public final class ServerSession
         this.publisher = new PublishHandler(context, admission);
         this.alarm = new SessionAlarmState(context, spec.listener());
         this.stallDetector = new OutputStallDetector(this, spec.listener());
+        this.addresses = new SessionAddressOperations(this, host);
         this.authorizer = new Authorizer(spec.user(), host, context.metrics, this);
     }
 
@@ -398,7 +400,7 @@ public final class ServerSession
 
     @Override
     public AddressOperations addresses() {
-        return new SessionAddressOperations(this, host);
+        return addresses;
     }
 
     @Override
@@ -860,6 +862,10 @@ public final class ServerSession
                 owned.queue().remove();
                 host.respondAfterRemoval(owned.queue().loop(), response, null);
             });
+        }
+        for (String topic : addresses.temporaryTopics()) {
+            ended.addPending();
+            addresses.deleteTemporary(topic, met);
         }
         ended.seal();
     }

@@ -11,6 +11,7 @@ import io.sluicemq.api.TopologyOperations.QueueStatus;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -150,7 +151,7 @@ public final class TopologyWriter {
         apply(outcome, record, CompletionParticipant.Command.BIND, spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE,
                 spec.destination(), response);
         if (applied) {
-            host.slowConsumerSettings().bound(binding, published.get());
+            host.onBound(binding);
         }
     }
 
@@ -269,9 +270,9 @@ public final class TopologyWriter {
         }
         published.publish(applied.table());
         host.routesChanged();
-        host.slowConsumerSettings().unbound(applied.removedBindings(), before, applied.table());
+        host.onUnbound(applied.removedBindings(), before);
         if (!applied.deletedExchanges().isEmpty()) {
-            host.pruneExchangeAccounts();
+            host.pruneExchangeAccounts(applied.deletedExchanges());
         }
         return durable;
     }
@@ -479,7 +480,7 @@ public final class TopologyWriter {
             case RoutingTableUpdateResult.Applied<QueueProxy> applied -> {
                 home.counters.bindings++;
                 publish(applied, isDurable(published.get(), binding) ? bound(spec) : null);
-                host.slowConsumerSettings().bound(binding, published.get());
+                host.onBound(binding);
             }
             case RoutingTableUpdateResult.Unchanged<QueueProxy> unchanged ->
                 throw new IllegalStateException(binding + " existed before its queue was created");
@@ -581,9 +582,14 @@ public final class TopologyWriter {
         }
         published.publish(table);
         accounts.rebuild(host, recovered.queues());
+        InheritedQueueLimits queueLimits = host.resolveQueueLimits();
         for (RecoveredQueue each : recovered.queues()) {
             QueueProxy proxy = table.queue(each.spec().name());
-            proxy.home().loop.execute(() -> proxy.restore(each.messages()));
+            AddressLimits limits = queueLimits.limitsOf(each.spec());
+            proxy.home().loop.execute(() -> {
+                proxy.queue().limits(limits);
+                proxy.restore(each.messages());
+            });
         }
         int exchangeCount = exchanges;
         int bindingCount = bindings;
@@ -612,6 +618,10 @@ public final class TopologyWriter {
             }
             if (queue.owner() instanceof QueueOwner owner) {
                 home.loop.send(owner.context().loop, () -> owner.removeOwnedQueue(listed));
+            }
+            if (host.isDeadLetterAddress(queue.name())) {
+                // Without its target, a dead letter would be dropped.
+                home.loop.execute(host::createAllDeadLetterQueues);
             }
         }
     }

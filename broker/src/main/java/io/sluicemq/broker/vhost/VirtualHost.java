@@ -28,9 +28,9 @@ import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
+import io.vavr.collection.HashMap;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -70,8 +70,13 @@ public final class VirtualHost implements RoutingView {
 
     private final SnapshotRef<AddressSettings> settings;
     private final SlowConsumerSettingsUpdater slowConsumerSettings;
-    private final SnapshotRef<Map<String, CapacityAccount>> exchangeAccounts = new SnapshotRef<>(Map.of());
+    /** A persistent map, so that declaring an exchange does not copy the others. */
+    private final SnapshotRef<HashMap<String, CapacityAccount>> exchangeAccounts = new SnapshotRef<>(HashMap.empty());
+    /** Deleted exchanges whose accounts were still in use. */
+    private final Set<String> deletedExchanges = new HashSet<>();
+
     private final TopicAccountRegistry topicAccounts;
+    private InheritedQueueLimits queueLimits;
     private final DeadLetterQueueCreator deadLetterQueues = new DeadLetterQueueCreator(this);
 
     /**
@@ -101,6 +106,7 @@ public final class VirtualHost implements RoutingView {
         this.settings = new SnapshotRef<>(config.addressSettings());
         this.topicAccounts = new TopicAccountRegistry(config.addressSettings(),
                 (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, topic, null, home.loop, limits));
+        this.queueLimits = new InheritedQueueLimits(config.addressSettings(), table.get());
         this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop, config.addressSettings(), table.get());
         home.journalBackpressure.addCapacityListener(this::onJournalCapacity);
         this.topology = new TopologyWriter(this, home, contexts, table, config.names(),
@@ -181,6 +187,24 @@ public final class VirtualHost implements RoutingView {
         return slowConsumerSettings;
     }
 
+    /** Updates the settings that depend on bindings. Call on the topology's loop, after publishing the table. */
+    void onBound(Binding binding) {
+        slowConsumerSettings.bound(binding, table.get());
+        queueLimits.onChanged(home.loop, List.of(binding), 1, table.get());
+    }
+
+    /** Like {@link #onBound}, for removed bindings. */
+    void onUnbound(List<Binding> bindings, RoutingTable<QueueProxy> before) {
+        slowConsumerSettings.unbound(bindings, before, table.get());
+        queueLimits.onChanged(home.loop, bindings, -1, table.get());
+    }
+
+    /** Recounts all bindings, after recovery or a reload. */
+    InheritedQueueLimits resolveQueueLimits() {
+        queueLimits = new InheritedQueueLimits(settings.get(), table.get());
+        return queueLimits;
+    }
+
     // ---- credit
 
     /** Counts an opened (1) or closed (-1) reservation. Call from any loop, before its first route lookup. */
@@ -218,13 +242,13 @@ public final class VirtualHost implements RoutingView {
 
     /** Returns the exchange's account, or null if it is unlimited. */
     public CapacityAccount exchangeAccount(String exchange) {
-        Map<String, CapacityAccount> accounts = exchangeAccounts.get();
-        CapacityAccount found = accounts.isEmpty() ? null : accounts.get(exchange);
+        HashMap<String, CapacityAccount> accounts = exchangeAccounts.get();
+        CapacityAccount found = accounts.isEmpty() ? null : accounts.getOrElse(exchange, null);
         return found == null || !found.isLimited() ? null : found;
     }
 
     public Map<String, CapacityAccount> exchangeAccounts() {
-        return exchangeAccounts.get();
+        return exchangeAccounts.get().toJavaMap();
     }
 
     /** The names of the queues that subscribe to the topic or are bound directly to the exchange. */
@@ -256,25 +280,29 @@ public final class VirtualHost implements RoutingView {
             return; // the default exchange's addresses are the queues
         }
         AddressLimits limits = settings.get().exchangeLimitsOf(exchange);
-        CapacityAccount existing = exchangeAccounts.get().get(exchange);
+        CapacityAccount existing = exchangeAccounts.get().getOrElse(exchange, null);
         if (existing != null) {
             existing.limits(limits);
         } else if (limits.limitsExchanges()) {
-            Map<String, CapacityAccount> more = new HashMap<>(exchangeAccounts.get());
-            more.put(exchange, newAccount(CapacityAccount.Kind.EXCHANGE, exchange, null, home.loop, limits));
-            exchangeAccounts.publish(Map.copyOf(more));
+            CapacityAccount created = newAccount(CapacityAccount.Kind.EXCHANGE, exchange, null, home.loop, limits);
+            exchangeAccounts.publish(exchangeAccounts.get().put(exchange, created));
         }
     }
 
     /** Drops the unused accounts of deleted exchanges; the rest wait for a later call. Call on the topology's loop. */
-    void pruneExchangeAccounts() {
-        Map<String, CapacityAccount> remaining = new HashMap<>(exchangeAccounts.get());
-        boolean any = remaining.values().removeIf(account -> table.get().exchange(account.name()) == null
-                && account.usedMessages() == 0
-                && !account.hasWaiters());
-        if (any) {
-            exchangeAccounts.publish(Map.copyOf(remaining));
-        }
+    void pruneExchangeAccounts(List<Exchange<QueueProxy>> deleted) {
+        deleted.forEach(exchange -> deletedExchanges.add(exchange.name()));
+        deletedExchanges.removeIf(exchange -> {
+            CapacityAccount left = exchangeAccounts.get().getOrElse(exchange, null);
+            if (left == null || table.get().exchange(exchange) != null) {
+                return true;
+            }
+            boolean unused = left.usedMessages() == 0 && !left.hasWaiters();
+            if (unused) {
+                exchangeAccounts.publish(exchangeAccounts.get().remove(exchange));
+            }
+            return unused;
+        });
     }
 
     DeadLetterSettings deadLetterSettings(QueueSpec queue) {
@@ -290,7 +318,7 @@ public final class VirtualHost implements RoutingView {
         return settings.get().deadLetterQueues().stream().anyMatch(queue -> table.get().queue(queue) == null);
     }
 
-    private void createAllDeadLetterQueues() {
+    void createAllDeadLetterQueues() {
         table.get().queues().stream()
                 .map(proxy -> deadLetterSettings(proxy.queue().spec()))
                 .distinct()
@@ -328,18 +356,17 @@ public final class VirtualHost implements RoutingView {
         if (lacksDeadLetterQueues()) {
             createAllDeadLetterQueues();
         }
-        for (int i = 0; i < contexts.length; i++) {
-            LoopContext context = contexts[i];
-            CompletableFuture<Void> done = applied.get(i);
-            home.loop.send(context.loop, () -> {
-                for (Queue queue : context.queues.toArray(Queue[]::new)) {
-                    if (queue.account().virtualHost().equals(name)) {
-                        queue.deadLetterSettings(next.deadLetterSettingsOf(queue.spec()));
-                        queue.limits(next.limitsOf(queue.spec()));
-                    }
-                }
-                done.complete(null);
+        resolveQueueLimits();
+        for (QueueProxy proxy : table.get().queues()) {
+            Queue queue = proxy.queue();
+            AddressLimits limits = queueLimits.limitsOf(queue.spec());
+            proxy.run(home.loop, () -> {
+                queue.deadLetterSettings(next.deadLetterSettingsOf(queue.spec()));
+                queue.limits(limits);
             });
+        }
+        for (LoopContext context : contexts) {
+            home.loop.send(context.loop, () -> applied.get(context.loop.index()).complete(null));
         }
     }
 

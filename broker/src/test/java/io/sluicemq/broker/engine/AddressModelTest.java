@@ -12,6 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
@@ -21,6 +22,8 @@ import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.capacity.AddressSettings.Rule;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.SlowConsumerPolicy;
+import io.sluicemq.broker.capacity.SlowConsumerSettings;
 import io.sluicemq.broker.capacity.TopicAccountRegistry;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -28,6 +31,7 @@ import io.sluicemq.broker.session.ServerSession;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -149,6 +153,76 @@ class AddressModelTest {
         assertThat(client.consumes("a", 0).texts()).containsExactly("m8", "last");
         assertThat(client.depth("b")).isEqualTo(9);
         assertThat(broker.queue("b").residentMessages()).isEqualTo(2);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"ticks.a, amq.topic, ticks.a", "ticks.#, amq.topic, ticks.*", "amq.fanout, amq.fanout, any"})
+    void shouldApplyRingAndPageToQueuesThatClientsBind(String match, String exchange, String key) {
+        start(limit("#", RING, 1), limit(match, RING, 3), limit("own", RING, 5));
+        bind("a", exchange, key, Map.of());
+        bind("own", exchange, key, Map.of());
+        Runnable fill = () -> IntStream.range(0, 9)
+                .forEach(i -> client.publishesConfirmed(persistent(exchange, "ticks.a", "m" + i)).result());
+
+        fill.run();
+        assertThat(List.of("a", "own")).map(client::depth).containsExactly(3L, 5L);
+        use(broker.stopAndReopen());
+        assertThat(client.depth("a")).isEqualTo(3);
+        fill.run();
+        assertThat(client.depth("a")).isEqualTo(3);
+
+        reload(limit(match, PAGE, 2));
+        fill.run();
+        assertThat(client.depth("a")).isEqualTo(12);
+        assertThat(broker.queue("a").residentMessages()).isLessThanOrEqualTo(2);
+    }
+
+    @Test
+    void shouldNotApplyARingToAQueueThatReceivesOtherTopics() {
+        start(limit("ticks.*", RING, 2));
+        bind("wider", "ticks.#");
+        bind("mixed", "ticks.a");
+        bind("mixed", "orders");
+        publish("ticks.a", 5).result();
+        assertThat(List.of("wider", "mixed")).map(client::depth).containsExactly(5L, 5L);
+
+        client.<Void>asks(reply -> client.client.unbind(
+                new BrokerSession.BindingSpec(TOPICS, "mixed", false, "orders", Map.of()), reply)).result();
+        assertThat(client.depth("mixed")).isEqualTo(2);
+    }
+
+    @Test
+    void shouldApplyATopicsSlowConsumerSettingsToItsSubscriptions() {
+        start(new Rule("ticks", new SlowConsumerSettings(-1, 2, -1, -1, SlowConsumerSettings.DEFAULT_PERIOD_NANOS,
+                SlowConsumerPolicy.CYCLE, false, ConsumerTarget.DisconnectScope.CHANNEL)));
+        subscribe("a", "ticks");
+        publish("ticks", 5).result();
+        assertThat(client.depth("a")).isEqualTo(2);
+    }
+
+    @Test
+    void shouldRecreateADeletedDeadLetterQueue() {
+        start(deadLetters(1, "DLQ"));
+        client.declaresDurable("q", Map.of());
+        client.<Long>asks(reply -> client.client.deleteQueue("DLQ", false, false, reply)).result();
+        assertThat(deliveryAttempts("q")).isOne();
+        use(broker.crashAndReopen());
+        assertThat(client.depth("DLQ")).isOne();
+    }
+
+    @Test
+    void shouldDeleteTemporaryDestinationsWithTheirSession() {
+        AddressOperations addresses = client.client.addresses();
+        String queue = client.<String>asks(addresses::createTemporaryQueue).result();
+        String topic = client.<String>asks(reply -> addresses.createTemporaryTopic("t", reply)).result();
+        AddressOperations other = broker.connect(0).client.addresses();
+        assertThat(other.topic(topic).exchange()).isEqualTo(topic);
+        assertThat(other.queueExists(queue)).isTrue();
+
+        client.closes();
+
+        assertThat(other.topic(topic).exchange()).isEqualTo(TOPICS);
+        assertThat(other.queueExists(queue)).isFalse();
     }
 
     @Test

@@ -98,6 +98,9 @@ final class AddressLimitModel {
         if (exchanges && random.nextInt(3) == 0) {
             rules.add(rule(random, BrokerModel.TEMPORARY_EXCHANGE, null));
         }
+        // The model derives a queue's limits from its name, and bound queues would inherit these.
+        rules.removeIf(rule -> !BrokerModel.QUEUES.contains(rule.match())
+                && (rule.policy() == AddressFullPolicy.RING || rule.policy() == AddressFullPolicy.PAGE));
         if (random.nextInt(6) == 0) {
             rules.add(new Rule("#", null, null, null, oneOf(random, 0, 50, 100), null, null, null));
         }

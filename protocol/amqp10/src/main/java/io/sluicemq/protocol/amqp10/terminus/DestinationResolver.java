@@ -4,6 +4,7 @@ import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.ConsumerOperations.ReplyAddress;
+import io.sluicemq.api.QualifiedQueueName;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.PublishDestination.UnroutableOutcome;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
@@ -24,7 +25,12 @@ final class DestinationResolver {
 
     /** Returns null unless the address is a fully qualified queue name. */
     QualifiedQueueName qualifiedName(LinkAddress address) {
-        return QualifiedQueueName.parse(address, name -> addresses.queueExists(name) || exchangeExists(name));
+        return switch (address) {
+            case LinkAddress.Name name -> addresses.qualifiedName(name.name(), false);
+            case LinkAddress.Queue queue when queue.create() -> addresses.qualifiedName(queue.name(), false);
+            case LinkAddress.Topic topic when !topic.exchangeOnly() -> addresses.qualifiedName(topic.name(), true);
+            default -> null;
+        };
     }
 
     /** Checks that a multicast name's queue belongs to its address, auto-creating it where allowed. */

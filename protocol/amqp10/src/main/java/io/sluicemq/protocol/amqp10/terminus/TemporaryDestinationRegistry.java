@@ -1,15 +1,11 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.api.AddressOperations;
-import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.TopologyOperations;
-import io.sluicemq.api.TopologyOperations.ExchangeSpec;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.Callback;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.Lifetime;
 import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.LinkKey;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 import org.apache.qpid.protonj2.types.Symbol;
@@ -20,21 +16,18 @@ import org.apache.qpid.protonj2.types.messaging.DeleteOnNoMessages;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 
-/**
- * Creates and deletes a connection's dynamic nodes. A temporary queue is exclusive: any connection can publish to it,
- * but only its owner can consume. A temporary topic is a fanout exchange.
- */
+/** Ties the lifetime of a connection's temporary destinations (dynamic nodes) to its links. */
 @LoopOwned
 final class TemporaryDestinationRegistry {
 
     static final Symbol LIFETIME_POLICY = Symbol.valueOf("lifetime-policy");
 
-    private final TopologyOperations client;
+    private final AddressOperations addresses;
     private final Supplier<String> names;
     private final Map<String, TemporaryDestination> nodes = new HashMap<>();
 
-    TemporaryDestinationRegistry(TopologyOperations client, Supplier<String> names) {
-        this.client = client;
+    TemporaryDestinationRegistry(AddressOperations addresses, Supplier<String> names) {
+        this.addresses = addresses;
         this.names = names;
     }
 
@@ -47,23 +40,16 @@ final class TemporaryDestinationRegistry {
             callback.onFailure(e.error());
             return;
         }
+        Callback<String> created = BrokerCallbackAdapter.chain(callback, name -> {
+            TemporaryDestination node = new TemporaryDestination(name, kind.isTopic(), lifetime, creator);
+            nodes.put(name, node);
+            callback.onSuccess(node);
+        });
         if (kind.isTopic()) {
-            String name = TopologyOperations.TEMPORARY_TOPIC_PREFIX + names.get();
-            client.declareExchange(
-                    new ExchangeSpec(name, "fanout", false, false, false, Map.of()),
-                    BrokerCallbackAdapter.chain(callback, declared -> callback
-                            .onSuccess(register(new TemporaryDestination(name, true, lifetime, creator)))));
+            addresses.createTemporaryTopic(names.get(), created);
         } else {
-            client.declareQueue(
-                    new QueueSpec("", false, true, false, AddressOperations.WITH_PRIORITIES),
-                    BrokerCallbackAdapter.chain(callback, status -> callback.onSuccess(
-                            register(new TemporaryDestination(status.name(), false, lifetime, creator)))));
+            addresses.createTemporaryQueue(created);
         }
-    }
-
-    private TemporaryDestination register(TemporaryDestination node) {
-        nodes.put(node.name(), node);
-        return node;
     }
 
     private static Lifetime lifetime(Object policy) throws InvalidTerminusException {
@@ -98,35 +84,6 @@ final class TemporaryDestinationRegistry {
             callback.onSuccess(null);
             return;
         }
-        delete(link.node(), callback);
-    }
-
-    private void delete(TemporaryDestination node, TerminusCallback<Void> callback) {
-        if (node.isTopic()) {
-            client.deleteExchange(node.name(), false,
-                    new BrokerCallbackAdapter<>(callback::onSuccess, error -> onDeleteFailed(error, callback)));
-        } else {
-            client.deleteQueue(
-                    node.name(), false, false, new BrokerCallbackAdapter<>(count -> callback.onSuccess(null),
-                            error -> onDeleteFailed(error, callback)));
-        }
-    }
-
-    private static void onDeleteFailed(BrokerError error, TerminusCallback<Void> callback) {
-        if (error instanceof BrokerError.NotFound) {
-            callback.onSuccess(null);
-        } else {
-            callback.onFailure(Amqp10Error.of(error));
-        }
-    }
-
-    /** Deletes the temporary topics on connection close. The broker session deletes the exclusive queues. */
-    void clear() {
-        for (TemporaryDestination node : List.copyOf(nodes.values())) {
-            if (node.isTopic()) {
-                client.deleteExchange(node.name(), false, BrokerCallbackAdapter.ignore());
-            }
-        }
-        nodes.clear();
+        addresses.deleteTemporary(link.node().name(), BrokerCallbackAdapter.chain(callback, callback::onSuccess));
     }
 }

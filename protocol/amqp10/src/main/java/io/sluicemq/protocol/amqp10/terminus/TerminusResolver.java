@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.QualifiedQueueName;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
 import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.LinkKey;
@@ -33,7 +34,7 @@ public final class TerminusResolver {
         this.client = client;
         this.options = options;
         this.destinations = new DestinationResolver(client, options.autoCreateQueues());
-        this.dynamicNodes = new TemporaryDestinationRegistry(client, options.names());
+        this.dynamicNodes = new TemporaryDestinationRegistry(client.addresses(), options.names());
         this.subscriptions = new TopicSubscriptionResolver(client, containerId);
     }
 
@@ -276,7 +277,6 @@ public final class TerminusResolver {
 
     /** Releases connection-scoped resources. Call after cancelling consumers and before closing the broker session. */
     public void close() {
-        dynamicNodes.clear();
         subscriptions.clear();
     }
 

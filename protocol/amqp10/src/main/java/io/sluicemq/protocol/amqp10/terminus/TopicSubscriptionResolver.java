@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10.terminus;
 import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.SubscriptionInfo;
+import io.sluicemq.api.SubscriptionQueueName;
 import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
@@ -120,14 +121,14 @@ final class TopicSubscriptionResolver {
         if (request.info.shared()) {
             String name = SubscriptionName.ofShared(request.linkName);
             QueueSpec queue = durable
-                    ? new QueueSpec(SubscriptionName.durable(scope, name), true, false, false,
+                    ? new QueueSpec(SubscriptionQueueName.durable(scope, name), true, false, false,
                             request.info.arguments())
                     : new QueueSpec(
-                            SubscriptionName.sharedVolatile(scope, name), false, false, true,
+                            SubscriptionQueueName.sharedVolatile(scope, name), false, false, true,
                             request.info.arguments());
             openNamed(request, queue, durable ? QueueLifetime.SHARED : QueueLifetime.SHARED_VOLATILE, callback);
         } else if (durable) {
-            String name = SubscriptionName.durable(container, request.linkName);
+            String name = SubscriptionQueueName.durable(container, request.linkName);
             openNamed(request, new QueueSpec(name, true, false, false, request.info.arguments()), QueueLifetime.DURABLE,
                     callback);
         } else
@@ -137,7 +138,7 @@ final class TopicSubscriptionResolver {
                         if (request.requested.getExpiryPolicy() != TerminusExpiryPolicy.NEVER) {
                             arguments.put(EXPIRES, timeoutSeconds(request.requested) * 1_000);
                         }
-                        String name = SubscriptionName.resumable(container, request.linkName);
+                        String name = SubscriptionQueueName.resumable(container, request.linkName);
                         openNamed(request, new QueueSpec(name, false, false, false, arguments), QueueLifetime.NAMED,
                                 callback);
                     } else {
@@ -254,7 +255,7 @@ final class TopicSubscriptionResolver {
 
     private void lookup(String linkName, String scope, String name, TerminusCallback<ResolvedSource> callback,
             Runnable otherwise) {
-        client.describeQueue(SubscriptionName.durable(scope, name), new BrokerCallbackAdapter<>(
+        client.describeQueue(SubscriptionQueueName.durable(scope, name), new BrokerCallbackAdapter<>(
                 found -> {
                     if (SubscriptionInfo.of(found.arguments()).topic() == null) {
                         otherwise.run();

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.SubscriptionQueueName;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.Chars;
@@ -18,8 +19,8 @@ class SubscriptionNameProperties {
             @ForAll @Chars({':', '%', '2', '5', 'a'}) @StringLength(max = 4) String otherName) {
         boolean same = container.equals(otherContainer) && name.equals(otherName);
         assertThat(
-                SubscriptionName.durable(container, name).equals(SubscriptionName.durable(otherContainer, otherName)))
+                SubscriptionQueueName.durable(container, name).equals(SubscriptionQueueName.durable(otherContainer, otherName)))
                 .isEqualTo(same);
-        assertThat(SubscriptionName.durable(container, name)).isNotEqualTo(SubscriptionName.durable(null, otherName));
+        assertThat(SubscriptionQueueName.durable(container, name)).isNotEqualTo(SubscriptionQueueName.durable(null, otherName));
     }
 }
