@@ -165,7 +165,9 @@ limits:
   # Maximum memory used by messages. From 80% of it, the producers of the largest queues are blocked.
   #message-memory: 40%
   # Maximum memory used by queue, exchange and binding definitions. Above it new ones are refused.
-  #topology-memory: 20%
+  #topology-memory: 25%
+  # Maximum memory used by connections, channels, links and consumers. Above it new ones are refused.
+  #connection-memory: 20%
 
 # AMQP 1.0 settings.
 amqp10:

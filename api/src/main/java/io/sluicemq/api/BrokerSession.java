@@ -31,6 +31,8 @@ public interface BrokerSession extends TopologyOperations, ProducerOperations, C
     /** Adjusts this client's count of open channels (AMQP 1.0 sessions). */
     void onChannelsChanged(int delta);
 
+    ConnectionMemory connectionMemory();
+
     Transaction beginTransaction();
 
     /**

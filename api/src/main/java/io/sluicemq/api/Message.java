@@ -1,6 +1,8 @@
 package io.sluicemq.api;
 
+import io.sluicemq.base.PackedStringList;
 import io.sluicemq.base.RefCount;
+import java.lang.ref.WeakReference;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -23,6 +25,15 @@ public sealed class Message {
 
     /** The {@link #ttlMillis} of a message without its own time-to-live. */
     public static final long NO_TTL = -1;
+
+    private static final int MAX_GROUP_LENGTH = 64;
+
+    /** A publisher that its messages must not retain, because they can outlive its connection. */
+    public interface PublishingSession {
+
+        /** Returns the same reference to this object on every call. */
+        WeakReference<?> weakReference();
+    }
 
     /** Null only in a {@link #placeholder}. */
     private final @Nullable MessageFormat format;
@@ -95,13 +106,13 @@ public sealed class Message {
         this.format = format;
         this.exchange = exchange;
         this.routingKey = routingKey;
-        this.extraKeys = extraKeys;
+        this.extraKeys = PackedStringList.pack(extraKeys);
         this.header = header;
         this.body = body;
         this.durable = durable;
         this.priority = (byte) Math.min(priority, 0xFF);
         this.ttlMillis = ttlMillis;
-        this.publisher = publisher;
+        this.publisher = publisher instanceof PublishingSession session ? session.weakReference() : publisher;
         this.deaths = deaths;
     }
 
@@ -146,8 +157,9 @@ public sealed class Message {
         return publishedMillis;
     }
 
+    /** Sets the group. A long name is replaced by its hash, because it stays in memory while the message is paged. */
     public Message group(@Nullable String name) {
-        group = name;
+        group = name == null || name.length() <= MAX_GROUP_LENGTH ? name : Integer.toHexString(name.hashCode());
         return this;
     }
 
@@ -173,7 +185,7 @@ public sealed class Message {
         return this;
     }
 
-    /** Returns the routing keys that are hidden from consumers and the dead-letter history (BCC). */
+    /** Returns the routing keys that are hidden from consumers and the dead-letter history (BCC), until routed. */
     public List<String> hiddenKeys() {
         return hiddenKeys;
     }
@@ -233,8 +245,9 @@ public sealed class Message {
         return ttlMillis;
     }
 
+    /** Returns the publishing session; it may be null once that has closed. */
     public @Nullable Object publisher() {
-        return publisher;
+        return publisher instanceof WeakReference<?> reference ? reference.get() : publisher;
     }
 
     /** Returns the dead-letter history, newest first; empty if the message was never dead-lettered. */

@@ -4,7 +4,10 @@ package io.sluicemq.api;
 public interface MessageFilter {
 
     /** The most matching work, in units of {@link #cost}, spent on routing a message or on one consumer's filter. */
-    long MAX_COST = 1 << 27;
+    long MAX_COST = 1 << 25;
+
+    /** Work up to this cost is comparable to handling the message, and may be done on another client's behalf. */
+    long INLINE_COST = 1 << 14;
 
     /** Tests a message. Never throws: values that cannot be compared do not match. */
     boolean matches(Message message);

@@ -21,7 +21,7 @@ public interface ProducerOperations {
 
     /** The description of {@link #MATCHING_LIMIT} for clients. */
     String MATCHING_LIMIT_REASON =
-            "message exceeds the matching work limit; reduce its headers or routing keys, or the bindings or selectors";
+            "message exceeds the matching work limit; reduce its headers or routing keys, or the bindings";
 
     /**
      * Routes a message and passes it to every matching queue. Each queue adds one pending step to {@code completion},

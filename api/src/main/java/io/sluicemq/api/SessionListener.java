@@ -16,6 +16,12 @@ public interface SessionListener {
 
     void onResourceAlarmCleared();
 
+    /**
+     * Asks the protocol to stop processing input (true), because its publishes were expensive to route and other
+     * clients must have their turn, or to continue (false). The values alternate.
+     */
+    default void onYield(boolean yielding) {}
+
     default ConnectionDetails details() {
         return ConnectionDetails.UNKNOWN;
     }

@@ -133,6 +133,7 @@ final class BrokerRuntime {
         });
         engine.hostLimits(config.hostLimits());
         engine.topologyMemory().limit(config.limits().topologyMemory());
+        engine.connectionMemory().limit(config.limits().connectionMemory());
         List<Runnable> usersChanged = new CopyOnWriteArrayList<>(List.of(engine::accessChanged));
         users = new UserRegistry(config, started.stored(), started.users(), () -> usersChanged.forEach(Runnable::run));
         reloader = new ConfigReloader(this, started);

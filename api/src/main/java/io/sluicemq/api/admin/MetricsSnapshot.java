@@ -11,6 +11,7 @@ import java.util.Optional;
  * @param counters gauges and totals since startup, by name
  * @param transactionBytes the message memory of uncommitted transactions
  * @param topologyBytes the estimated memory of queue, exchange and binding definitions
+ * @param connectionBytes the estimated memory of connections, channels, links and consumers
  * @param resourceAlarmNanos the total duration of resource alarms
  * @param slowConsumers slow-consumer detections, by action taken
  * @param confirmsCompleted publishes confirmed or rejected
@@ -26,6 +27,8 @@ public record MetricsSnapshot(
         long transactionBytes,
         long topologyBytes,
         long topologyLimitBytes,
+        long connectionBytes,
+        long connectionLimitBytes,
         Optional<ResourceAlarmView> resourceAlarm,
         long resourceAlarmNanos,
         List<BrokerOverview.LoopView> loops,

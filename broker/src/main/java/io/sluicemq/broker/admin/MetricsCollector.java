@@ -198,6 +198,7 @@ final class MetricsCollector {
                 EngineAdmin.countersByName(counters), contexts[0].memory.budget().budgetBytes(),
                 contexts[0].memory.budget().transactionBytes().sum(),
                 topologyMemory.used(), topologyMemory.limit(),
+                sessions[0].connectionMemory().used(), sessions[0].connectionMemory().limit(),
                 alarm.map(AdminViewMapper::alarm),
                 loops.getFirst().alarmNanos(), // all loops see the same alarm
                 loops.stream().map(LoopSample::view).toList(), protocols, slow,

@@ -4,8 +4,10 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.Producer;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.PackedStringList;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.BlockedRequest;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
@@ -18,13 +20,16 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.MatchingLimitException;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * Republishes messages, with their death history, through their queue's dead-letter exchange, in the order in which
@@ -54,7 +59,10 @@ public final class DeadLetterPublisher {
     private final RoutingView host;
     private final LoopContext context;
     private final ArrayDeque<SourceMessage> pending = new ArrayDeque<>();
-    private final TargetQueueSet<QueueProxy> routes = new TargetQueueSet<>();
+    private final TargetQueueSet<QueueProxy> routes = new TargetQueueSet<>(MessageFilter.MAX_COST);
+    /** Queues whose dead letters were expensive to route, and which wait for their next turn. */
+    private final Set<Queue> yielding = new HashSet<>(0);
+
     private final ArrayDeque<PendingJournalWrite> pendingWrites = new ArrayDeque<>();
     private final AdmissionController admission;
     /** Has an entry while a queue has blocked or uncharged messages. */
@@ -108,7 +116,8 @@ public final class DeadLetterPublisher {
 
     /** The size of the queue's messages waiting for journal capacity or, unless uncharged, for address capacity. */
     public long blockedBytes(Queue queue) {
-        return blockedBytes.getOrDefault(queue, 0L);
+        // A yielding queue counts as full, so that its backlog holds further dead letters.
+        return yielding.contains(queue) ? Integer.MAX_VALUE : blockedBytes.getOrDefault(queue, 0L);
     }
 
     public AdmissionController admission() {
@@ -181,11 +190,10 @@ public final class DeadLetterPublisher {
                 deaths);
         List<QueueProxy> targets = new ArrayList<>();
         if (exchange != null) {
-            routes.clear();
-            table.route(exchange, deadLetter.routingKey(), deadLetter.extraKeys(), deadLetter::headers, routes);
+            route(queue, table, exchange, deadLetter);
             for (int i = 0; i < routes.size(); i++) {
                 QueueProxy target = routes.get(i);
-                if (!target.queue().options().accepts(deadLetter, null)) {
+                if (!target.queue().options().accepts(deadLetter, null, routes.size())) {
                     continue;
                 }
                 if (reason != DeadLetterEvent.Reason.REJECTED
@@ -205,6 +213,26 @@ public final class DeadLetterPublisher {
         CapacityAccount exchangeAccount = host.multicastAccount(deadLetter.exchange(), deadLetter.routingKey());
         admission.submit(new DeadLetterRequest(source, deadLetter, targets.toArray(QueueProxy[]::new), exchangeAccount),
                 queue);
+    }
+
+    /** Fills {@link #routes}; leaves it empty if the message exceeds the matching work limit. */
+    private void route(Queue source, RoutingTable<QueueProxy> table, Exchange<QueueProxy> exchange, Message message) {
+        long work = MessageFilter.MAX_COST;
+        routes.clear();
+        try {
+            table.route(exchange, message.routingKey(), message.extraKeys(), message::headers, routes);
+            work = routes.work();
+        } catch (MatchingLimitException e) {
+            routes.clear();
+            context.metrics.limitExceeded(
+                    "dead letter from " + source + " over the matching work limit; dropped as unroutable");
+        }
+        if (work > MessageFilter.INLINE_COST && !context.matching.tryCharge(work) && yielding.add(source)) {
+            context.matching.defer(work, () -> {
+                yielding.remove(source);
+                source.onDeadLettersUnblocked();
+            });
+        }
     }
 
     private void countDropped(DeadLetterEvent.Reason reason) {
@@ -424,7 +452,7 @@ public final class DeadLetterPublisher {
                     1,
                     context.loop.currentTimeMillis(),
                     message.exchange(),
-                    List.copyOf(keys),
+                    PackedStringList.pack(List.copyOf(keys)),
                     first ? message.format().originalExpiration(message) : null);
         }
         after.addFirst(latest);

@@ -59,6 +59,7 @@ public final class BrokerEngine implements LinkBroker {
 
     private final Quota topologyMemory = new Quota();
     private final String brokerId;
+    private final Quota connectionMemory = new Quota();
     private CheckpointCoordinator checkpoints;
 
     /** Creates an in-memory broker. Each loop's position in the list must equal its {@link Loop#index}. */
@@ -85,7 +86,7 @@ public final class BrokerEngine implements LinkBroker {
             }
             contexts[i] = new LoopContext(loops.get(i), contexts.length, memory, config.participant());
             credits[i] = new CreditRegistry();
-            sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions);
+            sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions, connectionMemory);
         }
         long firstQueueId = 1 + (store == null ? 0 : store.recovery().highestQueueId());
         PerNameCounter queuesByUser = new PerNameCounter();
@@ -204,6 +205,11 @@ public final class BrokerEngine implements LinkBroker {
     @Override
     public void inDoubt(Loop loop, Predicate<InDoubtMessages> release, Callback<List<InDoubtMessages>> callback) {
         new InDoubtQuery(List.of(contexts), release, new CrossLoopCallback<>(loop, callback)).start();
+    }
+
+    /** The estimated bytes of all connections, channels, links and consumers. Initially unlimited; thread-safe. */
+    public Quota connectionMemory() {
+        return connectionMemory;
     }
 
     /** Returns the admin interface of this broker. */

@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
 import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.journal.BrokerJournal;
@@ -30,6 +31,7 @@ public final class LoopContext {
     public final JournalBackpressure journalBackpressure;
     public final CrossLoopBackpressure crossLoop;
     public final PeriodicTaskScheduler periodicTasks;
+    public final WorkScheduler matching;
 
     /** This loop's queues of all virtual hosts, oldest first. */
     public final Set<Queue> queues = new LinkedHashSet<>();
@@ -49,6 +51,7 @@ public final class LoopContext {
         this.journalBackpressure = new JournalBackpressure(alarms);
         this.crossLoop = new CrossLoopBackpressure(loop, loops, journalBackpressure);
         this.periodicTasks = new PeriodicTaskScheduler(loop, counters);
+        this.matching = new WorkScheduler(loop);
         this.participant = participant;
     }
 

@@ -46,12 +46,12 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         return new RoutingResult(targets, ids, selective);
     }
 
-    /** Returns the total {@link MessageFilter#cost} of the targets' selectors. */
+    /** Estimates the work of {@link #forMessage}, in units of {@link MessageFilter#cost}. */
     public long filterCost(Message message) {
         long cost = 0;
         for (QueueProxy target : targets) {
             MessageFilter filter = target.queue().options().filter();
-            cost += filter == null ? 0 : filter.cost(message);
+            cost += filter == null ? 0 : Math.min(filter.cost(message), MessageFilter.INLINE_COST);
         }
         return cost;
     }
@@ -61,7 +61,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         int count = 0;
         QueueProxy[] matching = new QueueProxy[targets.length];
         for (QueueProxy target : targets) {
-            if (target.queue().options().accepts(message, publisher)) {
+            if (target.queue().options().accepts(message, publisher, targets.length)) {
                 matching[count++] = target;
             }
         }

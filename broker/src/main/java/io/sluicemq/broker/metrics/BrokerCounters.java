@@ -36,7 +36,7 @@ package io.sluicemq.broker.metrics;
  * @param keptLinks gauge: suspended links, retained until they resume or time out
  * @param keptDeliveries gauge: deliveries of suspended links; outgoing ones also count as unacknowledged
  * @param refusedAccesses requests denied for lack of permission
- * @param refusedByUserLimit requests rejected by a user, virtual host, topology memory or matching work limit
+ * @param refusedByUserLimit requests rejected by a user, virtual host, topology, connection or matching limit
  */
 public record BrokerCounters(
         long connections,

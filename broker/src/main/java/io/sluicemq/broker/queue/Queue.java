@@ -14,6 +14,7 @@ import io.sluicemq.api.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -146,7 +147,7 @@ public final class Queue implements QueueContext {
         this.journaled = new JournaledMessages(ready, unacked);
         this.consumers = new QueueConsumers(options.singleActiveConsumer());
         this.undeliverable = new UndeliverableHereIndex(consumers);
-        this.groups = new MessageGroups(consumers);
+        this.groups = new MessageGroups(consumers, effects.topologyMemory());
         this.throttle = new ProducerThrottle(loop);
         this.rates = new RateMeter(loop.nanoTime());
         this.pending = new PendingMessages(this, ready, groups, throttle);
@@ -221,6 +222,11 @@ public final class Queue implements QueueContext {
     @Override
     public QueueMetricsRecorder metrics() {
         return effects;
+    }
+
+    @Override
+    public WorkScheduler matching() {
+        return effects.matching();
     }
 
     /** Returns whether the queue is exclusive to another connection. */
@@ -796,6 +802,7 @@ public final class Queue implements QueueContext {
         purge(true);
         trimUnacked();
         expiry.stop();
+        groups.close();
         expiryTimer.stop();
         for (QueueConsumer consumer : new ArrayList<>(consumers.all())) {
             consumers.remove(consumer);

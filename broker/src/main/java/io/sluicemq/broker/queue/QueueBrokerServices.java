@@ -1,6 +1,8 @@
 package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.Completion;
+import io.sluicemq.base.Quota;
+import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
@@ -18,6 +20,12 @@ public interface QueueBrokerServices extends QueueMemoryAccounting, QueueMetrics
 
     /** Called on the completion's loop when a client awaits the result of a settlement. */
     void onSettling(Completion completion);
+
+    /** Schedules the selector evaluations on the queue's loop. */
+    WorkScheduler matching();
+
+    /** The broker-wide memory for definitions, in bytes. May be called on any loop. */
+    Quota topologyMemory();
 
     /** Removes a deleted queue from the topology. */
     void onRemoved(Queue queue);

@@ -1,10 +1,12 @@
 package io.sluicemq.broker.routing;
 
+import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.LongString;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 
@@ -13,7 +15,7 @@ public final class HeapSizeEstimator {
 
     /** Includes a capacity account. */
     private static final int EXCHANGE_BYTES = 1024;
-    private static final int BINDING_BYTES = 384;
+    private static final int BINDING_BYTES = 640;
     private static final int TOPIC_WORD_BYTES = 192;
     private static final int HEADER_CRITERION_BYTES = 256;
     private static final int VALUE_BYTES = 64;
@@ -22,7 +24,15 @@ public final class HeapSizeEstimator {
     /** A character or octet is held in the definition and again, encoded, while a checkpoint is written. */
     private static final long CHARACTER_BYTES = 3;
 
+    /** The densest syntax tree has a node and a string for every two characters. */
+    private static final long SELECTOR_CHARACTER_BYTES = 64;
+
     private HeapSizeEstimator() {}
+
+    /** @param selector may be null */
+    public static long ofSelector(MessageFilter selector) {
+        return selector == null ? 0 : SELECTOR_CHARACTER_BYTES * selector.text().length();
+    }
 
     public static long ofExchange(ExchangeSpec spec) {
         return EXCHANGE_BYTES + ofValue(spec.name()) + ofArguments(spec.arguments());
@@ -54,6 +64,8 @@ public final class HeapSizeEstimator {
             case BigInteger number -> number.bitLength();
             case BigDecimal number -> ofValue(number.unscaledValue());
             case List<?> list -> CONTAINER_BYTES + list.stream().mapToLong(HeapSizeEstimator::ofValue).sum();
+            case Object[] array -> ofValue(Arrays.asList(array));
+            case Map<?, ?> map when map.isEmpty() -> VALUE_BYTES;
             case Map<?, ?> map -> CONTAINER_BYTES + map.entrySet().stream()
                     .mapToLong(entry -> MAP_ENTRY_BYTES + ofValue(entry.getKey()) + ofValue(entry.getValue()))
                     .sum();

@@ -45,6 +45,11 @@ public final class TargetQueueSet<Q> {
         }
     }
 
+    /** Returns the work since the last {@link #clear}. */
+    public long work() {
+        return work;
+    }
+
     public int size() {
         return queues.size();
     }

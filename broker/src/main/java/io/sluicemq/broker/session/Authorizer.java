@@ -3,6 +3,7 @@ package io.sluicemq.broker.session;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Permission;
 import io.sluicemq.api.TopologyOperations.BindingSpec;
@@ -79,8 +80,7 @@ final class Authorizer {
 
     BrokerError declareExchange(ExchangeSpec exchange) {
         String name = exchange.name();
-        if (name.startsWith(BrokerSession.TEMPORARY_TOPIC_PREFIX) && !exchange.durable()) {
-            ownTopics.add(name);
+        if (isTemporaryTopic(exchange)) {
             return null;
         }
         if (!permissions().allows(Permission.CONFIGURE, name)) {
@@ -93,6 +93,29 @@ final class Authorizer {
         return mayReadFrom(name, null)
                 ? publishTo(alternate.toString(), null)
                 : deny(Permission.READ, Kind.EXCHANGE, name);
+    }
+
+    private static boolean isTemporaryTopic(ExchangeSpec exchange) {
+        return exchange.name().startsWith(BrokerSession.TEMPORARY_TOPIC_PREFIX) && !exchange.durable();
+    }
+
+    /** Makes the session the owner of a temporary topic, unless the returned callback reports a failed declaration. */
+    Callback<Void> trackOwnership(ExchangeSpec exchange, Callback<Void> callback) {
+        if (!isTemporaryTopic(exchange) || !ownTopics.add(exchange.name())) {
+            return callback;
+        }
+        return new Callback<>() {
+            @Override
+            public void onSuccess(Void result) {
+                callback.onSuccess(null);
+            }
+
+            @Override
+            public void onFailure(BrokerError error) {
+                ownTopics.remove(exchange.name());
+                callback.onFailure(error);
+            }
+        };
     }
 
     BrokerError deleteExchange(String name) {

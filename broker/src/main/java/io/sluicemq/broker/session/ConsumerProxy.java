@@ -29,13 +29,13 @@ final class ConsumerProxy implements ConsumerHandle {
         this.target = target;
     }
 
-    String queue() {
-        return consumer.spec().queue();
+    ConsumerSpec spec() {
+        return consumer.spec();
     }
 
     /** Cancels the consumer if its user lost read permission. Always returns null. */
     Void accessChanged() {
-        BrokerError.AccessRefused rejection = session.hasConsumer(this) ? session.checkRead(queue()) : null;
+        BrokerError.AccessRefused rejection = session.hasConsumer(this) ? session.checkRead(spec().queue()) : null;
         if (rejection != null) {
             revoke(rejection.reason());
         }

@@ -85,6 +85,7 @@ final class DirectReplyAddress implements ReplyAddress {
         session.loop().assertCurrent();
         if (registry.replyAddresses.remove(name) != null) {
             registry.context.counters.replyAddresses--;
+            session.removeReplyAddress(this);
             unwritten(-unwrittenBytes);
         }
     }

@@ -15,6 +15,7 @@ import io.sluicemq.broker.routing.TargetQueueSet;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongConsumer;
 
 /**
  * A direct-mapped cache of a session's recent routes; most producers use few keys. A route stays valid while its
@@ -61,10 +62,13 @@ final class RouteCache {
     }
 
     private final Scratch scratch;
+    private final LongConsumer onWork;
     private Entry[] slots;
     private RoutingResult route = RoutingResult.EMPTY;
 
-    RouteCache(Scratch scratch) {
+    /** @param onWork receives the matching work of each route that was not cached */
+    RouteCache(Scratch scratch, LongConsumer onWork) {
+        this.onWork = onWork;
         this.scratch = scratch;
     }
 
@@ -120,6 +124,7 @@ final class RouteCache {
             return BrokerSession.MATCHING_LIMIT;
         } finally {
             scratch.of(null); // do not retain the message
+            onWork.accept(routes.work());
             routes.clear();
         }
         int size = route.size();

@@ -5,12 +5,12 @@ import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.ConnectionMemory;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.OutputHold;
 import io.sluicemq.api.Producer;
 import io.sluicemq.api.ProducerCredits;
@@ -48,6 +48,7 @@ import io.sluicemq.broker.vhost.QueueOwner;
 import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
+import java.lang.ref.WeakReference;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -58,15 +59,17 @@ import java.util.Set;
 @LoopOwned
 public final class ServerSession
         implements LinkSession, QueueOwner, CreditReservation.Owner, LocalTransaction.Owner,
-        SlowConsumerReporter.DescribedSession, UnsentMessageBudget.Receiver {
+        SlowConsumerReporter.DescribedSession, UnsentMessageBudget.Receiver, Message.PublishingSession {
 
     /** Marks the listener of an admin session. */
     public interface AdminListener extends SessionListener {}
 
+    private final WeakReference<ServerSession> weakReference = new WeakReference<>(this);
     private final SessionSpec spec;
     private final VirtualHost host;
     private final LoopContext context;
     private final SessionRegistry registry;
+    private final SessionBudget budget;
     private final RouteCache routeCache;
     private RoutingResult lastRoute = RoutingResult.EMPTY;
     private final Set<ConsumerProxy> consumers = new HashSet<>();
@@ -93,12 +96,13 @@ public final class ServerSession
     /** Null unless the connection is a link to another broker. */
     private SessionLinkOperations links;
 
-    ServerSession(SessionSpec spec, VirtualHost host, SessionRegistry registry) {
+    ServerSession(SessionSpec spec, VirtualHost host, SessionRegistry registry, SessionBudget budget) {
         this.spec = spec;
         this.host = host;
         this.context = registry.context;
         this.registry = registry;
-        this.routeCache = new RouteCache(registry.routingScratch);
+        this.budget = budget;
+        this.routeCache = new RouteCache(registry.routingScratch, budget::chargeWork);
         this.admin = spec.listener() instanceof AdminListener;
         this.protocol = context.metrics.protocol(spec.protocol());
         this.connectedMillis = context.loop.currentTimeMillis();
@@ -115,6 +119,11 @@ public final class ServerSession
     @Override
     public Loop loop() {
         return context.loop;
+    }
+
+    @Override
+    public WeakReference<?> weakReference() {
+        return weakReference;
     }
 
     @Override
@@ -143,6 +152,11 @@ public final class ServerSession
         if (!quota.tryAcquire()) {
             return registry.limitReached("channels", spec.user().name(), host.name(), quota.limit(), this);
         }
+        BrokerError refusal = budget.reserve(SessionBudget.CHANNEL_BYTES);
+        if (refusal != null) {
+            quota.release(1);
+            return refusal;
+        }
         openChannels++;
         context.counters.channels++;
         protocol.channels++;
@@ -154,7 +168,13 @@ public final class ServerSession
         context.counters.channels += delta;
         protocol.channels += delta;
         openChannels += delta;
+        budget.adjust(delta * SessionBudget.CHANNEL_BYTES);
         spec.user().usage().channels().release(-delta);
+    }
+
+    @Override
+    public ConnectionMemory connectionMemory() {
+        return budget;
     }
 
     @Override
@@ -242,7 +262,7 @@ public final class ServerSession
         if (rejectIf(authorizer.declareExchange(exchange), callback)) {
             return;
         }
-        CrossLoopCallback<Void> response = crossLoop(callback);
+        CrossLoopCallback<Void> response = crossLoop(authorizer.trackOwnership(exchange, callback));
         host.change(context.loop, topology -> topology.declareExchange(this, exchange, response));
     }
 
@@ -542,13 +562,16 @@ public final class ServerSession
     public int route(Message message) {
         int size = routeCache.find(host.table(), message, authorizer);
         lastRoute = routeCache.route();
-        boolean selective = size > 0 && lastRoute.isSelective();
-        if (size == MATCHING_LIMIT || selective && lastRoute.filterCost(message) > MessageFilter.MAX_COST) {
+        if (size == MATCHING_LIMIT) {
             context.metrics.limitExceeded("message to exchange '" + message.exchange() + "' in vhost '" + host.name()
                     + "' over the matching work limit, published by " + this);
             return MATCHING_LIMIT;
         }
-        if (selective) {
+        if (size > 0) {
+            message.hiddenKeys(List.of()); // message memory does not count them
+        }
+        if (size > 0 && lastRoute.isSelective()) {
+            budget.chargeWork(lastRoute.filterCost(message));
             lastRoute = lastRoute.forMessage(message, spec.identity());
             size = lastRoute.size();
         }
@@ -652,7 +675,7 @@ public final class ServerSession
             return;
         }
         QueueProxy proxy = accessibleQueue(consumerSpec.queue(), callback);
-        if (proxy == null) {
+        if (proxy == null || rejectIf(budget.reserve(SessionBudget.bytesOf(consumerSpec)), callback)) {
             return;
         }
         CrossLoopCallback<ConsumerHandle> response = crossLoop(callback);
@@ -682,6 +705,7 @@ public final class ServerSession
     void removeConsumer(ConsumerProxy handle) {
         if (consumers.remove(handle)) {
             protocol.consumers--;
+            budget.adjust(-SessionBudget.bytesOf(handle.spec()));
         }
     }
 
@@ -752,6 +776,10 @@ public final class ServerSession
         DirectReplyAddress address = DirectReplyAddress.open(this, registry, host.newName(), target);
         replyAddresses.add(address);
         return address;
+    }
+
+    void removeReplyAddress(DirectReplyAddress address) {
+        replyAddresses.remove(address);
     }
 
     long unwrittenReplyBytes() {
@@ -830,10 +858,11 @@ public final class ServerSession
         if (links != null) {
             links.close();
         }
+        budget.close();
         recordConnection(-1, BrokerEvent.Kind.CONNECTION_CLOSED, " disconnected");
         addBufferedBytes(-alarm.bufferedBytes());
         abortBlockedPublishes();
-        replyAddresses.forEach(DirectReplyAddress::close);
+        List.copyOf(replyAddresses).forEach(DirectReplyAddress::close);
         Completion ended = new Completion(context.loop) {
             @Override
             protected void complete(BrokerError rejection) {

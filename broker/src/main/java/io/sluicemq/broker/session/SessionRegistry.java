@@ -42,9 +42,12 @@ public final class SessionRegistry {
     final SessionRegistry[] peers;
 
     private final CreditRegistry credits;
+    private final Quota connectionMemory;
     private final LogRateLimiter droppedLines = new LogRateLimiter(TimeUnit.SECONDS.toNanos(30));
 
-    public SessionRegistry(LoopContext context, CreditRegistry credits, SessionRegistry[] peers) {
+    public SessionRegistry(
+            LoopContext context, CreditRegistry credits, SessionRegistry[] peers, Quota connectionMemory) {
+        this.connectionMemory = connectionMemory;
         this.context = context;
         this.credits = credits;
         this.peers = peers;
@@ -69,6 +72,11 @@ public final class SessionRegistry {
         largest.add(
                 session.virtualHost(), bytes, () -> "transactions of connection " + session,
                 () -> session.transactions().count() + " uncommitted");
+    }
+
+    /** The estimated bytes of the connections on all loops. */
+    public Quota connectionMemory() {
+        return connectionMemory;
     }
 
     public CreditRegistry credits() {
@@ -106,25 +114,30 @@ public final class SessionRegistry {
                     userQuota.limit(), spec.name()));
             return;
         }
-        if (spec.identity().isEmpty()) {
-            openSession(spec, host, callback);
-            return;
-        }
+        SessionBudget budget = new SessionBudget(this, spec);
         Callback<Void> acquired = new Callback<>() {
             @Override
             public void onSuccess(Void result) {
-                openSession(spec, host, callback);
+                openSession(spec, host, budget, callback);
             }
 
             @Override
             public void onFailure(BrokerError error) {
+                budget.close();
                 userQuota.release(1);
                 hostQuota.release(1);
                 callback.onFailure(error);
             }
         };
-        host.acquireClientId(context.loop, spec.identity(), spec.sole(),
-                new CrossLoopCallback<>(context.loop, acquired));
+        BrokerError refusal = budget.open();
+        if (refusal != null) {
+            acquired.onFailure(refusal);
+        } else if (spec.identity().isEmpty()) {
+            acquired.onSuccess(null);
+        } else {
+            host.acquireClientId(
+                    context.loop, spec.identity(), spec.sole(), new CrossLoopCallback<>(context.loop, acquired));
+        }
     }
 
     BrokerError limitReached(String resource, String owner, String virtualHost, long limit, Object session) {
@@ -133,11 +146,13 @@ public final class SessionRegistry {
         return new BrokerError.LimitReached(resource, owner, virtualHost, limit);
     }
 
-    private void openSession(SessionSpec spec, VirtualHost host, Callback<BrokerSession> callback) {
-        ServerSession session = new ServerSession(spec, host, this);
+    private void openSession(
+            SessionSpec spec, VirtualHost host, SessionBudget budget, Callback<BrokerSession> callback) {
+        ServerSession session = new ServerSession(spec, host, this, budget);
         sessions.add(session);
         session.onOpened();
         callback.onSuccess(session);
+        budget.onOpened();
         session.alarm().refresh();
         session.accessChanged(); // permissions may have changed while the client ID was acquired
     }

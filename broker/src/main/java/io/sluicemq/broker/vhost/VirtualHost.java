@@ -46,6 +46,7 @@ import java.util.function.Function;
  */
 public final class VirtualHost implements RoutingView {
 
+    final Quota topologyMemory;
     private final String name;
     private final SnapshotRef<RoutingTable<QueueProxy>> table = new SnapshotRef<>(RoutingTable.withDefaults());
     private final TopologyWriter topology;
@@ -87,6 +88,7 @@ public final class VirtualHost implements RoutingView {
     public VirtualHost(
             String name, LoopContext home, LoopContext[] contexts, CreditRegistry[] credits, BrokerConfig config,
             long firstQueueId, int queueIdStep, PerNameCounter queuesByUser, Quota topologyMemory) {
+        this.topologyMemory = topologyMemory;
         this.queuesByUser = queuesByUser;
         this.name = name;
         this.home = home;

@@ -5,6 +5,8 @@ import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.OutputHold;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.Quota;
+import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.deadletter.DeadLetterPublisher;
@@ -197,6 +199,16 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
             context.counters.consumersDisconnected++;
         }
         context.metrics.slowConsumers.slow(consumer, action);
+    }
+
+    @Override
+    public WorkScheduler matching() {
+        return context.matching;
+    }
+
+    @Override
+    public Quota topologyMemory() {
+        return host.topologyMemory;
     }
 
     @Override

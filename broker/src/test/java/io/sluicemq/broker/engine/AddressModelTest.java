@@ -212,6 +212,7 @@ class AddressModelTest {
 
     @Test
     void shouldDeleteTemporaryDestinationsWithTheirSession() {
+        start();
         AddressOperations addresses = client.client.addresses();
         String queue = client.<String>asks(addresses::createTemporaryQueue).result();
         String topic = client.<String>asks(reply -> addresses.createTemporaryTopic("t", reply)).result();

@@ -34,10 +34,11 @@ class MatchingWorkTest {
         }
     }
 
-    private final JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(1)
+    private final Every even = new Every(2, 0);
+    private JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(1)
             .withMemory(256 << 10)
-            .withFilters(text -> new CostlyFilter(new Every(1, 0), MessageFilter.MAX_COST, text)));
-    private final TestClient client = broker.connect(0);
+            .withFilters(text -> new CostlyFilter(even, Long.parseLong(text), text)));
+    private TestClient client = broker.connect(0);
 
     private TestConsumer consume(Every filter, long cost) {
         TestConsumer consumer = new TestConsumer(client);
@@ -45,7 +46,8 @@ class MatchingWorkTest {
             to.port.written(delivery.windowBytes());
             delivery.settle(Outcome.ACCEPTED);
         };
-        return client.subscribes(ConsumerFilterTest.spec("q", new CostlyFilter(filter, cost, ""), false), consumer);
+        MessageFilter costly = filter == null ? null : new CostlyFilter(filter, cost, "");
+        return client.subscribes(ConsumerFilterTest.spec("q", costly, false), consumer);
     }
 
     private void publish(int from, int to) {
@@ -93,15 +95,65 @@ class MatchingWorkTest {
         assertThat(broker.counters().refusedByUserLimit()).isEqualTo(1);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldLeaveAnExpensiveSelectorToItsSubscriptionAlsoAfterARestart(boolean consumerFilters) {
+        client.declaresDurable("q", Map.of("x-filter", "" + MessageFilter.MAX_COST / 2));
+        client.does(() -> publish(0, 600));
+        assertThat(even.looks).as("evaluations without a consumer").isOne();
+
+        broker = broker.stopAndReopen();
+        client = broker.connect(0);
+        TestConsumer consumer = consume(consumerFilters ? new Every(1, 0) : null, 1);
+        broker.schedule = new SplittableRandom(1);
+        runBounded(List.of(even), () -> consumer.port.limit(1000));
+
+        assertThat(consumer.texts()).isEqualTo(IntStream.range(0, 300).mapToObj(n -> "m" + 2 * n).toList());
+        assertThat(client.depth("q")).isZero();
+    }
+
     @Test
-    void shouldRefusePublishIfSubscriptionSelectorsTogetherExceedTheLimit() {
-        client.binds("amq.fanout", client.declares("q", Map.of("x-filter", "costly")));
-        assertThat(client.publishes(message("amq.fanout", "", "m0"))).isEqualTo(1);
-        client.binds("amq.fanout", client.declares("r", Map.of("x-filter", "costly")));
+    void shouldShareOneBudgetAmongAllQueuesOfALoop() {
+        List<String> queues = IntStream.range(0, 30).mapToObj(i -> "q" + i).toList();
+        queues.forEach(name ->
+                client.binds("amq.fanout", client.declares(name, Map.of("x-filter", "" + MessageFilter.MAX_COST))));
+        broker.schedule = new SplittableRandom(1);
 
-        assertThat(client.publishes(message("amq.fanout", "", "m1"))).isEqualTo(BrokerSession.MATCHING_LIMIT);
+        runBounded(List.of(even), () -> List.of("m1", "m2", "m3", "m5")
+                .forEach(text -> client.client.publish(message("amq.fanout", "", text), null)));
 
-        assertThat(client.depth("q")).isEqualTo(1);
-        assertThat(client.depth("r")).isZero();
+        assertThat(queues).allSatisfy(name -> {
+            assertThat(client.gets(name).message().body()).asString().isEqualTo("m2");
+            assertThat(client.gets(name)).isNull();
+        });
+    }
+
+    @Test
+    void shouldDeadLetterOnlyInTheSubscriptionWhoseSelectorExceedsTheLimit() {
+        client.binds("amq.fanout", client.declares("plain", Map.of()));
+        client.declares("dead", Map.of());
+        client.binds("amq.fanout", client.declares("q", Map.of("x-filter", "" + (MessageFilter.MAX_COST + 1),
+                "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead")));
+
+        client.publishesConfirmed(message("amq.fanout", "", "m0")).result();
+
+        assertThat(List.of("plain", "q", "dead")).map(client::depth).containsExactly(1L, 0L, 1L);
+        assertThat(broker.counters().refusedByUserLimit()).isOne();
+    }
+
+    @Test
+    void shouldDeliverAllDeadLettersThatAreExpensiveToRoute() {
+        client.declares("dead", Map.of());
+        client.<Void>asks(reply -> client.client.bind(
+                new BrokerSession.BindingSpec("amq.topic", "dead", false, "#.a.".repeat(60) + "#", Map.of()), reply));
+        client.declares("q", Map.of("x-max-length", 0, "x-dead-letter-exchange", "amq.topic",
+                "x-dead-letter-routing-key", "a.".repeat(120)));
+
+        client.does(() -> {
+            publish(0, 100);
+            assertThat(broker.queue("q").deadLetterBacklog()).isPositive();
+        });
+
+        assertThat(client.depth("dead")).isEqualTo(100);
     }
 }

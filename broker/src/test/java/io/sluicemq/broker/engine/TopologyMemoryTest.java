@@ -39,7 +39,7 @@ class TopologyMemoryTest {
             case "large exchange" -> client.<Void>asks(reply -> client.client
                     .declareExchange(new ExchangeSpec(name, "topic", true, true, false, LARGE), reply));
             case "large binding" -> bind("amq.headers", name, LARGE);
-            case "nested binding" -> bind("amq.direct", name, Map.of("a", Collections.nCopies(1000, Map.of())));
+            case "nested binding" -> bind("amq.direct", name, Map.of("a", Collections.nCopies(2500, Map.of())));
             case "long pattern" -> bind("amq.topic", name + ".".repeat(250), Map.of());
             default -> throw new IllegalArgumentException(kind);
         };

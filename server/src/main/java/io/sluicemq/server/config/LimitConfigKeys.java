@@ -90,7 +90,7 @@ public final class LimitConfigKeys {
                     () -> OptionType.percentOf(maxHeap(), DEFAULT_MESSAGE_MEMORY_PERCENT),
                     DEFAULT_MESSAGE_MEMORY_PERCENT + "%");
 
-    private static final int DEFAULT_TOPOLOGY_MEMORY_PERCENT = 20;
+    private static final int DEFAULT_TOPOLOGY_MEMORY_PERCENT = 25;
 
     public static final Option<Long> TOPOLOGY_MEMORY = Option.of(
             "topology-memory",
@@ -100,6 +100,17 @@ public final class LimitConfigKeys {
             .defaultsTo(
                     () -> OptionType.percentOf(maxHeap(), DEFAULT_TOPOLOGY_MEMORY_PERCENT),
                     DEFAULT_TOPOLOGY_MEMORY_PERCENT + "%");
+
+    private static final int DEFAULT_CONNECTION_MEMORY_PERCENT = 20;
+
+    public static final Option<Long> CONNECTION_MEMORY = Option.of(
+            "connection-memory",
+            OptionType.sizeOrPercentOf(LimitConfigKeys::maxHeap, "the heap"),
+            "Maximum memory used by connections, channels, links and consumers. Above it new ones are refused.")
+            .atLeast(1L << 20)
+            .defaultsTo(
+                    () -> OptionType.percentOf(maxHeap(), DEFAULT_CONNECTION_MEMORY_PERCENT),
+                    DEFAULT_CONNECTION_MEMORY_PERCENT + "%");
 
     public static final ConfigSection LIMITS = new ConfigSection(
             "limits",
@@ -114,7 +125,8 @@ public final class LimitConfigKeys {
             MAX_MESSAGE_SIZE,
             MAX_TRANSACTION_SIZE,
             MESSAGE_MEMORY,
-            TOPOLOGY_MEMORY);
+            TOPOLOGY_MEMORY,
+            CONNECTION_MEMORY);
 
     private LimitConfigKeys() {}
 

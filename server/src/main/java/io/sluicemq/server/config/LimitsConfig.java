@@ -20,7 +20,8 @@ public record LimitsConfig(
         int maxMessageSize,
         long maxTransactionSize,
         long messageMemory,
-        long topologyMemory) {
+        long topologyMemory,
+        long connectionMemory) {
 
     static LimitsConfig of(ConfigValues limits) {
         return new LimitsConfig(
@@ -34,6 +35,7 @@ public record LimitsConfig(
                 Math.toIntExact(limits.get(LimitConfigKeys.MAX_MESSAGE_SIZE)),
                 limits.get(LimitConfigKeys.MAX_TRANSACTION_SIZE),
                 limits.get(LimitConfigKeys.MESSAGE_MEMORY),
-                limits.get(LimitConfigKeys.TOPOLOGY_MEMORY));
+                limits.get(LimitConfigKeys.TOPOLOGY_MEMORY),
+                limits.get(LimitConfigKeys.CONNECTION_MEMORY));
     }
 }

@@ -10,11 +10,14 @@ import io.sluicemq.testkit.ChildJvm;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
-import org.apache.qpid.protonj2.types.messaging.ApplicationProperties;
+import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.messaging.Data;
+import org.apache.qpid.protonj2.types.messaging.MessageAnnotations;
 import org.apache.qpid.protonj2.types.messaging.Rejected;
 import org.apache.qpid.protonj2.types.transport.Disposition;
 import org.junit.jupiter.api.AfterAll;
@@ -28,7 +31,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** A broker with default limits refuses excessive definitions, and its live heap stays within their budget. */
 class TopologyFloodTest {
 
-    private static final long BUDGET_BYTES = (128 << 20) / 5;
+    private static final long BUDGET_BYTES = (128 << 20) / 4;
 
     private static ForkedBroker broker;
 
@@ -69,7 +72,7 @@ class TopologyFloodTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"queue, 6000", "selector, 40", "arguments, 90", "topic, 1100", "headers, 550"})
+    @CsvSource({"queue, 6500", "selector, 40", "arguments, 110", "topic, 1300", "headers, 680"})
     void shouldRefuseDefinitionsBeforeTheyExceedTheBudget(String kind, int count) throws IOException {
         try (Amqp091HostileClient flood = Amqp091HostileClient.withChannel(broker.port()).readTimeout(60_000);
                 Amqp091HostileClient bystander = Amqp091HostileClient.withChannel(broker.port())) {
@@ -86,23 +89,75 @@ class TopologyFloodTest {
         }
     }
 
+    private static byte[] publishWithHeaders(String exchange, String key, Consumer<RawArguments> table) {
+        byte[] headers = new RawArguments().shortInt(0x2000).table(table).toBytes();
+        return RawFrames.join(RawFrames.publish(1, exchange, key, false, false), RawFrames.header(1, 0, headers));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"aa, b, 1", "aa, b%, 1", "a_, b%, 0"})
+    void shouldConfirmPublishesWhateverASubscribersSelectorCosts(String unit, String end, int kept) throws IOException {
+        try (Amqp091HostileClient peer = Amqp091HostileClient.withChannel(broker.port())) {
+            String selector = "s LIKE '%" + unit.repeat(7500) + end + "'";
+            peer.send(exclusiveQueue("q", table -> table.field("x-filter", selector)), RawFrames.confirmSelect(1, true));
+            for (String last : List.of("a", "b")) {
+                peer.send(publishWithHeaders("", "q", table -> table.field("s", "a".repeat(100_000) + last)));
+                peer.expect(1, 60, 80);
+            }
+            await().until(() -> peer.depth(1, "q") == kept);
+        }
+    }
+
     @Test
-    void shouldRefusePublishOverTheMatchingLimitOnBothProtocols() throws IOException {
-        String value = "a".repeat(100_000);
+    void shouldYieldBetweenExpensivePublishesAndRefuseOneOverTheLimit() throws IOException {
+        String key = "a.".repeat(120);
         try (Amqp091HostileClient peer = Amqp091HostileClient.withChannel(broker.port());
                 Amqp10HostileClient sender = Amqp10HostileClient.open(broker.port(), 0)) {
-            peer.send(exclusiveQueue("q", table -> table.field("x-filter", "s LIKE '%" + "a_".repeat(7000) + "b%'")),
-                    RawFrames.queueBind(1, "q", "amq.fanout", "", true, none -> {}), RawFrames.confirmSelect(1, true));
-            byte[] headers = new RawArguments().shortInt(0x2000).table(table -> table.field("s", value)).toBytes();
-            peer.send(RawFrames.publish(1, "amq.fanout", "", false, false), RawFrames.header(1, 0, headers));
-            peer.expect(1, 20, 40); // channel.close, not preceded by a confirm
+            peer.send(exclusiveQueue("q", none -> {}),
+                    RawFrames.queueBind(1, "q", "amq.topic", "#.a.".repeat(60) + "#", true, none -> {}));
+            peer.send(IntStream.range(0, 100)
+                    .mapToObj(i -> publishWithHeaders("amq.topic", key + i, none -> {}))
+                    .toArray(byte[][]::new));
+            assertThat(peer.depth(1, "q")).isEqualTo(100);
 
-            sender.attachSender(0, "/exchanges/amq.fanout");
-            sender.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, 0), Amqp10TestFrames.join(
-                    Amqp10TestFrames.encode(new ApplicationProperties(Map.of("s", value.substring(50_000)))),
-                    Amqp10TestFrames.encode(new Data(new byte[1])))));
-            assertThat(sender.skipTo(Disposition.class).getState()).isInstanceOfSatisfying(Rejected.class,
-                    rejected -> assertThat(rejected.getError().getDescription()).contains("matching work limit"));
+            sender.attachSender(0, "/exchanges/amq.topic/a");
+            for (int id = 0; id < 3; id++) {
+                sender.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, id), Amqp10TestFrames.join(
+                        Amqp10TestFrames.encode(
+                                new MessageAnnotations(Map.of(Symbol.valueOf("x-cc"), Collections.nCopies(250, key)))),
+                        Amqp10TestFrames.encode(new Data(new byte[1])))));
+                assertThat(sender.skipTo(Disposition.class).getState()).isInstanceOfSatisfying(Rejected.class,
+                        rejected -> assertThat(rejected.getError().getDescription()).contains("matching work limit"));
+            }
+        }
+    }
+
+    @Test
+    void shouldRefuseConsumersBeforeTheyExceedConnectionMemory() throws IOException {
+        try (Amqp091HostileClient flood = Amqp091HostileClient.withChannel(broker.port())) {
+            flood.send(exclusiveQueue("q", none -> {}));
+            for (int i = 0; i < 90; i++) {
+                flood.send(RawFrames.consume(
+                        1, "q", "c" + i, table -> table.field("a", "x".repeat(100_000)), false, false, false, true));
+            }
+            assertThat(flood.channelCloseCode(1)).isEqualTo(406);
+        }
+    }
+
+    @Test
+    void shouldNotRetainClosedConnectionsThroughTheirMessages() throws IOException {
+        try (Amqp091HostileClient owner = Amqp091HostileClient.withChannel(broker.port())) {
+            owner.send(exclusiveQueue("q", none -> {}));
+            assertThat(owner.depth(1, "q")).isZero();
+            long before = broker.stats().heapBytes();
+            for (int i = 0; i < 200; i++) {
+                try (Amqp091HostileClient peer = Amqp091HostileClient.open(broker.port()).channel(2047)) {
+                    peer.send(RawFrames.message(2047, "", "q", new byte[1], 1));
+                    peer.closeGracefully();
+                }
+            }
+            await().until(() -> owner.depth(1, "q") == 200);
+            assertThat(broker.stats().heapBytes() - before).isLessThan(200 * 8192);
         }
     }
 }

@@ -1,6 +1,8 @@
 package io.sluicemq.broker.queue.consumer;
 
+import io.sluicemq.api.MessageFilter;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.Quota;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 
@@ -16,20 +18,26 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 public final class MessageGroups {
 
     static final int BUCKETS = 1024;
+    /** Used while topology memory is short. Groups keep their order, but spread over fewer consumers. */
+    private static final int FEW_BUCKETS = 32;
+
+    private static final long BUCKETS_BYTES = 8L * BUCKETS;
 
     private final QueueConsumers consumers;
+    private final Quota memory;
     private QueueConsumer[] owners;
     private int[] unsettled;
     /** Number of resident ready messages that belong to a group. */
     private int readyMessages;
 
-    public MessageGroups(QueueConsumers consumers) {
+    public MessageGroups(QueueConsumers consumers, Quota topologyMemory) {
+        this.memory = topologyMemory;
         this.consumers = consumers;
     }
 
-    static int bucket(String group) {
+    private int bucket(String group) {
         int hash = group.hashCode() * 0x9E3779B9;
-        return hash >>> 32 - Integer.numberOfTrailingZeros(BUCKETS);
+        return hash >>> 32 - Integer.numberOfTrailingZeros(owners.length);
     }
 
     /** Returns whether any resident ready message belongs to a group. */
@@ -56,6 +64,13 @@ public final class MessageGroups {
                 && (entry.message.group() == null || consumer.browses() || allows(entry, consumer));
     }
 
+    /** Returns the {@link MessageFilter#cost} of {@link #accepts}. */
+    public long cost(QueueConsumer consumer, QueueEntry entry) {
+        String group = entry.message.group();
+        QueueConsumer owner = owners == null || group == null ? null : owners[bucket(group)];
+        return consumer.filterCost(entry) + (owner == null || owner == consumer ? 0 : owner.filterCost(entry));
+    }
+
     private boolean allows(QueueEntry entry, QueueConsumer consumer) {
         if (owners == null) {
             return true;
@@ -76,6 +91,7 @@ public final class MessageGroups {
                     && each.rank() == consumer.rank()
                     && each.canTake()
                     && consumers.isEligible(each)
+                    && each.filterCost(entry) <= MessageFilter.INLINE_COST
                     && each.matches(entry)) {
                 chosen = each;
             }
@@ -88,8 +104,8 @@ public final class MessageGroups {
             return;
         }
         if (owners == null) {
-            owners = new QueueConsumer[BUCKETS];
-            unsettled = new int[BUCKETS];
+            owners = new QueueConsumer[memory.tryAcquire(BUCKETS_BYTES, memory.limit() / 4) ? BUCKETS : FEW_BUCKETS];
+            unsettled = new int[owners.length];
         }
         int bucket = bucket(entry.message.group());
         if (owners[bucket] == null) {
@@ -112,13 +128,20 @@ public final class MessageGroups {
         }
     }
 
+    /** Call once, when the queue is deleted. */
+    public void close() {
+        if (owners != null && owners.length == BUCKETS) {
+            memory.release(BUCKETS_BYTES);
+        }
+    }
+
     /** Frees the consumer's buckets that have no unsettled messages. */
     public void onConsumerEnded(QueueConsumer consumer) {
         if (owners == null) {
             return;
         }
         boolean freed = false;
-        for (int bucket = 0; bucket < BUCKETS; bucket++) {
+        for (int bucket = 0; bucket < owners.length; bucket++) {
             if (owners[bucket] == consumer && unsettled[bucket] == 0) {
                 owners[bucket] = null;
                 freed = true;

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.consumer;
 
+import io.sluicemq.api.MessageFilter;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.ArrayDeque;
@@ -229,7 +230,9 @@ public final class QueueConsumers {
                 QueueConsumer consumer = roundRobin(i);
                 if (grouped || consumer.filters()) {
                     // A browser may have seen it already.
-                    if (!consumer.browses() && (!entry.message.hasContent() || consumer.matches(entry))) {
+                    if (!consumer.browses() && (!entry.message.hasContent()
+                            || consumer.filterCost(entry) > MessageFilter.INLINE_COST
+                            || consumer.matches(entry))) {
                         consumer.cursor().onRequeued(level, entry.sequence);
                     }
                     offer(consumer);

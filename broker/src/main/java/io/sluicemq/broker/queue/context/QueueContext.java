@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.context;
 
+import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.QueueEntryOwner;
@@ -28,6 +29,8 @@ public interface QueueContext extends QueueEntryOwner {
     QueueMemoryAccounting memory();
 
     QueueMetricsRecorder metrics();
+
+    WorkScheduler matching();
 
     /** Tells the links to other brokers, if any, that the ready messages or the consumers' capacity may have changed. */
     void onDemandChanged();

@@ -51,6 +51,9 @@ public final class Dispatcher {
     private final ArrayDeque<PendingGet> gets = new ArrayDeque<>(0);
     private final ConsumerDrainTracker drains = new ConsumerDrainTracker(this);
     private final ConsumerMemoryTracker consumerMemory;
+    /** Null if the queue has no selector. */
+    private final DeferredSelector selector;
+
     private SelectorScanner scanner;
     private QueuePager pager;
     private boolean dispatching;
@@ -75,6 +78,9 @@ public final class Dispatcher {
         this.journaled = journaled;
         this.mapper = mapper;
         this.consumerMemory = new ConsumerMemoryTracker(queue, consumers, this::dispatch);
+        this.selector = queue.options().filter() == null
+                ? null
+                : new DeferredSelector(queue, ready, dequeue, this::onReadCompleted);
         enablePaging(null);
     }
 
@@ -128,7 +134,7 @@ public final class Dispatcher {
     }
 
     private boolean dispatchOne() {
-        boolean headResident = ready.first() != null;
+        boolean headResident = head() != null;
         boolean grouped = groups.anyReady();
         if (!headResident && (ready.size() == 0 || !grouped && !consumers.hasFiltering())) {
             return false;
@@ -165,13 +171,22 @@ public final class Dispatcher {
         return true;
     }
 
+    private QueueEntry head() {
+        return selector == null ? ready.first() : selector.firstMatch();
+    }
+
+    /** Returns whether dispatch waits for the queue's selector to be evaluated. */
+    public boolean awaitsSelector() {
+        return selector != null && selector.isWaiting();
+    }
+
     private QueueEntry nextUnexpired() {
-        QueueEntry entry = ready.first();
+        QueueEntry entry = head();
         if (pending.hasExpiring()) {
             long now = loop.currentTimeMillis();
             while (entry != null && isExpired(entry, now)) {
                 dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
-                entry = ready.first();
+                entry = head();
             }
         }
         return entry;
@@ -218,7 +233,7 @@ public final class Dispatcher {
     /** Skips a consumer without a match: two of them would pass the shared credit back and forth forever. */
     private void requestCredit(QueueConsumer consumer) {
         boolean scans = consumer.filters() || groups.anyReady();
-        if (scans ? consumer.mayMatch : ready.first() != null) {
+        if (scans ? consumer.mayMatch : ready.first() != null && !awaitsSelector()) {
             consumer.requestCredit(loop);
         }
     }
@@ -230,7 +245,8 @@ public final class Dispatcher {
     }
 
     private boolean hasDemand() {
-        return consumers.hasUnfiltered() || hasPendingGets();
+        // Messages that the queue's selector does not match leave only at the head.
+        return consumers.hasUnfiltered() || hasPendingGets() || selector != null && consumers.hasNonBrowsing();
     }
 
     public boolean hasPendingGets() {
@@ -437,6 +453,9 @@ public final class Dispatcher {
                 || dequeue.isDeadLetterBacklogFull()) {
             return true;
         }
+        if (awaitsSelector()) {
+            return false;
+        }
         // With an open window it has already received every resident match.
         if (consumer.isScanPending() && consumer.isWindowOpen()) {
             return !consumer.cursor().yielded && !pager.mayScan() || ends != null && consumer.cursor().hasReached(ends);
@@ -460,7 +479,7 @@ public final class Dispatcher {
             }
             QueueEntry entry = removed ? null : nextUnexpired();
             if (entry == null && !removed && ready.size() > 0) {
-                pager.readAhead();
+                readAhead();
                 return;
             }
             PendingGet next = gets.poll();

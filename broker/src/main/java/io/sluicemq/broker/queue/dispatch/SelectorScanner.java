@@ -18,10 +18,8 @@ import io.sluicemq.broker.queue.paging.PagedEntryMapper;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.function.BiPredicate;
-import java.util.function.BooleanSupplier;
 
 /**
  * Finds messages for filtering consumers and browsers, first in memory, then by reading paged messages in batches.
@@ -36,10 +34,8 @@ final class SelectorScanner {
     private static final int MAX_BATCH = 1024;
     /** Resident messages examined per loop iteration, so that other work is not delayed. */
     private static final int MAX_SCANNED = 4096;
-    /** The {@link MessageFilter#cost} after which scanning continues in a later loop iteration. */
-    private static final long MAX_WORK = 4 << 20;
     /** Cheaper evaluations are bounded by their number alone, so that ordinary selectors cause no extra yields. */
-    private static final long MIN_COUNTED_COST = MAX_WORK / MAX_SCANNED;
+    private static final long MIN_COUNTED_COST = 1024;
 
     private final QueueContext queue;
     private final Dispatcher dispatcher;
@@ -48,12 +44,11 @@ final class SelectorScanner {
     private final QueuePager pager;
     private final PagedEntryMapper mapper;
     private final BiPredicate<QueueConsumer, QueueEntry> accepts;
-    private final BooleanSupplier mustYield = this::mustYield;
+    private final MessageGroups groups;
+    private final BiPredicate<QueueConsumer, QueueEntry> mustYield = this::mustYield;
     private final List<QueueConsumer> waiting = new ArrayList<>(0);
     private List<QueueConsumer> yielded = new ArrayList<>(0);
     private int scanBudget = MAX_SCANNED;
-    /** The cost of the selectors evaluated since the last yield or read. */
-    private long work;
     /** The batch being read or offered; null if none. */
     private ScanBatch batch;
     private long reads;
@@ -67,38 +62,42 @@ final class SelectorScanner {
         this.loop = queue.loop();
         this.pager = pager;
         this.mapper = mapper;
-        this.accepts = (consumer, entry) -> {
-            charge(consumer, entry);
-            return groups.accepts(consumer, entry);
-        };
+        this.groups = groups;
+        this.accepts = groups::accepts;
     }
 
-    private void charge(QueueConsumer consumer, QueueEntry entry) {
-        long cost = consumer.filterCost(entry);
-        if (cost > MessageFilter.MAX_COST) {
+    /** Pays for evaluating the message, or returns true and continues the consumer's scan on its next turn. */
+    private boolean mustYield(QueueConsumer consumer, QueueEntry entry) {
+        long cost = Math.min(groups.cost(consumer, entry), MessageFilter.MAX_COST);
+        if (cost < MIN_COUNTED_COST) {
+            return false;
+        }
+        if (consumer.filterCost(entry) > MessageFilter.MAX_COST) {
             queue.metrics().onLimitExceeded("selector of consumer '" + consumer.spec().tag() + "' on " + queue
                     + " over the matching work limit; the consumer skips the message");
-        } else if (cost >= MIN_COUNTED_COST) {
-            work += cost;
+            return false;
         }
-    }
-
-    private boolean mustYield() {
-        return work >= MAX_WORK;
+        ConsumerCursor cursor = consumer.cursor();
+        boolean paid = cost <= cursor.prepaidCost || queue.matching().tryCharge(cost);
+        cursor.prepaidCost = 0;
+        if (!paid) {
+            cursor.yielded = true;
+            queue.matching().defer(cost, () -> {
+                cursor.prepaidCost = cost;
+                resume(List.of(consumer));
+            });
+        }
+        return !paid;
     }
 
     /** Returns the next resident match; null if there is none or the consumer must first await a read. */
     QueueEntry next(QueueConsumer consumer) {
         ConsumerCursor cursor = consumer.cursor();
         stopWaiting(consumer);
-        for (int level = ready.highest(); level >= 0; level--) {
+        for (int level = ready.highest(); level >= 0 && !cursor.yielded; level--) {
             QueueEntry entry = nextRequeued(consumer, cursor, level);
-            if (entry != null || cursor.awaitsRead()) {
+            if (entry != null || consumer.isScanPending()) {
                 return entry;
-            }
-            if (mustYield()) {
-                yieldScan(consumer);
-                return null;
             }
             ResidentMessageList residents = ready.residents(level);
             if (residents != null) {
@@ -142,10 +141,10 @@ final class SelectorScanner {
         List<QueueConsumer> all = yielded;
         yielded = new ArrayList<>(0);
         scanBudget = MAX_SCANNED;
-        if (mustYield()) {
-            Collections.rotate(all, -1); // or the first consumer would use the whole budget every time
-        }
-        work = 0;
+        resume(all);
+    }
+
+    private void resume(List<QueueConsumer> all) {
         for (QueueConsumer consumer : all) {
             consumer.cursor().yielded = false;
             dispatcher.offer(consumer);
@@ -166,8 +165,11 @@ final class SelectorScanner {
 
     private QueueEntry nextRequeued(QueueConsumer consumer, ConsumerCursor cursor, int level) {
         long sequence = cursor.firstRequeued(level);
-        while (sequence != Long.MAX_VALUE && !mustYield()) {
+        while (sequence != Long.MAX_VALUE) {
             QueueEntry entry = ready.find(level, sequence);
+            if (entry != null && mustYield(consumer, entry)) {
+                return null;
+            }
             if (entry != null && accepts.test(consumer, entry)) {
                 return entry;
             }
@@ -223,7 +225,7 @@ final class SelectorScanner {
             if (!isCaughtUp(consumer, level, entry.sequence) || isOutranked(consumer, receiver)) {
                 continue;
             }
-            if (mustYield()) {
+            if (mustYield(consumer, entry)) {
                 return null; // the consumers read the message later
             }
             if (!accepts.test(consumer, entry)) {
@@ -361,7 +363,7 @@ final class SelectorScanner {
             }
             dispatcher.onScanCompleted();
             for (QueueConsumer consumer : all) {
-                if (!consumer.cursor().awaitsRead()) {
+                if (!consumer.isScanPending()) {
                     consumer.returnUnusedCredit(loop);
                 }
             }
@@ -382,10 +384,9 @@ final class SelectorScanner {
 
         /** Offers the messages in order to every consumer whose cursor has reached them. */
         private void offer() {
-            work = 0;
             int next = 0;
             boolean proceed = true;
-            for (int i = 0; i < count && proceed && sequences[i] <= end && !mustYield(); i++) {
+            for (int i = 0; i < count && proceed && sequences[i] <= end; i++) {
                 boolean wasRead = locations[i] != PagedIndex.IN_MEMORY;
                 if (wasRead && next == messages.size()) {
                     break;
@@ -416,8 +417,10 @@ final class SelectorScanner {
                 if (!isAt(consumer, sequence) || isOutranked(consumer, receiver)) {
                     continue;
                 }
-                if (mustYield() && consumer != reader) {
-                    continue; // the batch ends with this message, so the consumer's cursor cannot pass it
+                if (!expired && mustYield(consumer, probe)) {
+                    stopWaiting(consumer);
+                    i--;
+                    continue;
                 }
                 if (expired || !accepts.test(consumer, probe)) {
                     consumer.cursor().markScanned(level, sequence);

@@ -85,7 +85,8 @@ public final class EnqueueHandler {
             return rejection;
         }
         add(message, position, share);
-        if (producer != null && consumers.hasLocal() && ready.size() > 0 && !queue.isPaused()) {
+        if (producer != null && consumers.hasLocal() && ready.size() > 0 && !queue.isPaused()
+                && !dispatcher.awaitsSelector()) {
             throttle.onEnqueued(producer, ready.size(), pending.bodyBytes());
         }
         return null;

@@ -28,6 +28,8 @@ public final class ConsumerCursor {
 
     /** Whether the scan budget ran out, so that it continues in a later loop iteration. */
     public boolean yielded;
+    /** The matching work that its last turn paid for and that it has not used yet. */
+    public long prepaidCost;
 
     public boolean awaitsRead() {
         return readLevel >= 0;

@@ -6,6 +6,7 @@ import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.base.Loop;
+import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.function.Predicate;
 
 /**
@@ -132,17 +133,20 @@ public final class QueueConsumer {
         return spec.noLocal() || refusals > 0 || linkScans || spec.filter() != null || spec.browseOnly();
     }
 
-    /** Returns the selector's {@link MessageFilter#cost}, or 0 without a selector. */
+    /** Returns the {@link MessageFilter#cost} of {@link #matches}. */
     public long filterCost(QueueEntry entry) {
-        return spec.filter() == null ? 0 : spec.filter().cost(entry.message);
+        return entry.queue.options().deferredCost(entry.message)
+                + (spec.filter() == null ? 0 : spec.filter().cost(entry.message));
     }
 
-    /** Applies no-local, the selector and undeliverable-here marks. A selector over the work limit does not match. */
+    /** Applies no-local, selectors and undeliverable-here marks. A selector over the work limit does not match. */
     public boolean matches(QueueEntry entry) {
         Message message = entry.message;
+        QueueOptions options = entry.queue.options();
         return (!spec.noLocal() || message.publisher() != client)
-                && (spec.filter() == null || filterCost(entry) <= MessageFilter.MAX_COST
-                        && spec.filter().matches(message))
+                && filterCost(entry) <= MessageFilter.MAX_COST
+                && (spec.filter() == null || spec.filter().matches(message))
+                && (options.deferredCost(message) == 0 || options.filter().matches(message))
                 && !entry.isRefusedBy(this)
                 && (linkRule == null || linkRule.test(entry));
     }

@@ -7,7 +7,6 @@ import java.util.Collections;
 import java.util.Iterator;
 import java.util.TreeMap;
 import java.util.function.BiPredicate;
-import java.util.function.BooleanSupplier;
 
 /**
  * The in-memory ready messages of one priority level, in sequence order. New entries go into a ring buffer, requeued
@@ -85,7 +84,7 @@ public final class ResidentMessageList {
      */
     public QueueEntry firstFor(
             QueueConsumer consumer, BiPredicate<QueueConsumer, QueueEntry> accepts, long from, int max,
-            BooleanSupplier mustYield) {
+            BiPredicate<QueueConsumer, QueueEntry> mustYield) {
         scanned = 0;
         stoppedAt = Long.MAX_VALUE;
         Iterator<QueueEntry> iterator = requeued == null || requeued.isEmpty()
@@ -104,7 +103,7 @@ public final class ResidentMessageList {
             if (entry == null) {
                 return null;
             }
-            if (scanned == max || mustYield.getAsBoolean()) {
+            if (scanned == max || mustYield.test(consumer, entry)) {
                 stoppedAt = entry.sequence;
                 return null;
             }

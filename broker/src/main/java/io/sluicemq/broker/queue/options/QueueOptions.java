@@ -67,6 +67,7 @@ public record QueueOptions(
     public static final long NONE = -1;
 
     private static final String DEFAULT_EXCHANGE = "";
+    private static final long MAX_ROUTING_COST = 16 * MessageFilter.INLINE_COST;
 
     public enum OverflowPolicy {
         /** Drops the oldest message of the lowest priority. */
@@ -100,10 +101,21 @@ public record QueueOptions(
         return filter != null || noLocalIdentity != null;
     }
 
-    /** Applies the filters, on any loop. {@code publisher} is the client ID; null for a dead-lettered message. */
-    public boolean accepts(Message message, String publisher) {
+    /**
+     * Applies the filters during routing, on any loop. A selector that is too expensive is left to the queue.
+     *
+     * @param publisher the client ID; null for a dead-lettered message
+     * @param queues the number of queues that the message reaches, which share the work allowed for it
+     */
+    public boolean accepts(Message message, String publisher, int queues) {
         return (noLocalIdentity == null || !noLocalIdentity.equals(publisher))
-                && (filter == null || filter.matches(message));
+                && (filter == null || deferredCost(message) * queues > MAX_ROUTING_COST || filter.matches(message));
+    }
+
+    /** Returns the selector's cost if routing may have skipped it for this message, otherwise 0. */
+    public long deferredCost(Message message) {
+        long cost = filter == null ? 0 : filter.cost(message);
+        return cost > MessageFilter.INLINE_COST ? cost : 0;
     }
 
     /** Returns whether there is a delivery limit. */

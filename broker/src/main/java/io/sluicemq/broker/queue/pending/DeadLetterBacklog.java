@@ -235,7 +235,7 @@ public final class DeadLetterBacklog {
             reading = false;
             for (int i = 0; i < count; i++) {
                 WaitingDeadLetter first = waiting.getFirst();
-                if (first.message == null && messages.isEmpty()) {
+                if (first.message == null && messages.isEmpty() || i > 0 && freeBytes() <= 0) {
                     break;
                 }
                 sendFirst(first.message == null ? messages.removeFirst().charge(first.charge) : first.message);

@@ -160,6 +160,13 @@ public final class DequeueHandler {
         expiryIndex.onRemoved(entry);
     }
 
+    /** Removes a ready entry that the queue's selector does not match. */
+    public void discardUnmatched(QueueEntry entry) {
+        pending.remove(entry);
+        remove(entry, false, null);
+        expiryIndex.onRemoved(entry);
+    }
+
     /** Dead-letters or drops an entry that is no longer ready. */
     public void deadLetter(QueueEntry entry, DeadLetterEvent.Reason reason, Completion completion) {
         markRemoved(entry);

@@ -232,7 +232,7 @@ final class Amqp091Channel {
             return;
         }
         draining = true;
-        while (phase == Phase.OPEN && pendingRequests == 0 && !parked.isEmpty() && !connection.isOutputBlocked()) {
+        while (phase == Phase.OPEN && pendingRequests == 0 && !parked.isEmpty() && !connection.defersParkedFrames()) {
             if (parked.peek() instanceof ParkedFrame.Publish next
                     && isBlockedByAlarm(next.exchange(), next.routingKey())) {
                 break;

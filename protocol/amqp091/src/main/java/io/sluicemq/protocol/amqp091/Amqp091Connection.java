@@ -61,6 +61,8 @@ final class Amqp091Connection implements ProtocolEngine, SessionListener, FrameH
     /** Lower bound of the per-connection limit on incomplete messages, regardless of the maximum message size. */
     private static final long MIN_PARTIAL_LIMIT_BYTES = 16L << 20;
 
+    private static final int MAX_RETAINED_PROPERTY_BYTES = 512;
+
     private static final Logger LOG = LoggerFactory.getLogger(Amqp091Connection.class);
 
     private final TransportConnection transport;
@@ -178,6 +180,9 @@ final class Amqp091Connection implements ProtocolEngine, SessionListener, FrameH
     }
 
     PublishMetadata publishMetadata(BasicProperties properties) {
+        if (properties.length() > MAX_RETAINED_PROPERTY_BYTES) {
+            return PublishMetadata.of(properties, handshake.user(), peer().qpidJms());
+        }
         if (metadata == null || metadata.properties() != properties) {
             metadata = PublishMetadata.of(properties, handshake.user(), peer().qpidJms());
         }
@@ -597,6 +602,16 @@ final class Amqp091Connection implements ProtocolEngine, SessionListener, FrameH
         drainChannels();
     }
 
+    @Override
+    public void onYield(boolean yielding) {
+        if (yielding) {
+            pauses.add(Reason.YIELDING);
+        } else {
+            pauses.remove(Reason.YIELDING);
+            drainChannels();
+        }
+    }
+
     private void drainChannels() {
         for (Amqp091Channel channel : channels.clone()) {
             if (channel != null) {
@@ -629,8 +644,9 @@ final class Amqp091Connection implements ProtocolEngine, SessionListener, FrameH
         }
     }
 
-    boolean isOutputBlocked() {
-        return pauses.has(Reason.OUTPUT);
+    /** Whether parked frames must wait, whatever the state of their channel. */
+    boolean defersParkedFrames() {
+        return pauses.has(Reason.OUTPUT) || pauses.has(Reason.YIELDING);
     }
 
     @Override

@@ -12,6 +12,7 @@ final class ReadPauseTracker {
         HANDSHAKE("the broker to complete the handshake"),
         PARKED("its pending requests to complete"),
         CONGESTION("congested event loops or the disk to catch up"),
+        YIELDING("its turn to route messages"),
         THROTTLED("consumers to catch up"),
         FULL_ADDRESS("capacity in a full address"),
         OUTPUT("the client to read pending output");

@@ -7,6 +7,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.ConnectionMemory;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.ConsumerTarget;
@@ -319,6 +320,11 @@ final class StubBrokerSession implements Broker, BrokerSession {
             }
         });
         loop.runAll();
+    }
+
+    @Override
+    public ConnectionMemory connectionMemory() {
+        throw new UnsupportedOperationException();
     }
 
     @Override

@@ -494,7 +494,7 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     // ---- memory accounting
 
     boolean tryReserveLinkBytes(int bytes) {
-        if (linkBytes + bytes > MAX_LINK_BYTES) {
+        if (linkBytes + bytes > MAX_LINK_BYTES || client.connectionMemory().reserve(bytes) != null) {
             return false;
         }
         linkBytes += bytes;
@@ -503,11 +503,12 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
 
     /** Accounts for state that outlives a link, without checking the limit. */
     void addLinkBytes(int bytes) {
+        client.connectionMemory().adjust(bytes);
         linkBytes += bytes;
     }
 
     void releaseLinkBytes(int bytes) {
-        linkBytes -= bytes;
+        addLinkBytes(-bytes);
     }
 
     void onPublished() {
@@ -571,6 +572,15 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     void resumeReading() {
         if (--readPauses == 0 && phase != Phase.CLOSED) {
             transport.resumeReading();
+        }
+    }
+
+    @Override
+    public void onYield(boolean yielding) {
+        if (yielding) {
+            pauseReading();
+        } else {
+            resumeReading();
         }
     }
 

@@ -54,12 +54,13 @@ final class Amqp10Session {
     private static final int INCOMING_WINDOW = 2048;
 
     /** Estimated memory per link, excluding its attach frame. */
-    private static final int LINK_BYTES = 1024;
+    private static final int LINK_BYTES = 2304;
 
     private final Amqp10Connection connection;
     private final int channel;
     private final int remoteChannel;
-    private final Begin remoteBegin;
+    private final long remoteHandleMax;
+    private final boolean begunLocally;
     /** Links by remote handle. The peer may reuse a handle as soon as it has sent its detach. */
     private final Map<Long, Amqp10Link> links = new HashMap<>();
     /** Links detached by the peer that are still releasing resources. */
@@ -92,7 +93,8 @@ final class Amqp10Session {
         this.connection = connection;
         this.channel = channel;
         this.remoteChannel = remoteChannel;
-        this.remoteBegin = begin;
+        this.remoteHandleMax = begin.getHandleMax();
+        this.begunLocally = begin.hasRemoteChannel();
         this.nextIncomingId = (int) begin.getNextOutgoingId();
         this.remoteWindow = clamp(begin.getIncomingWindow());
     }
@@ -166,7 +168,7 @@ final class Amqp10Session {
     }
 
     void open() {
-        if (remoteBegin.hasRemoteChannel()) {
+        if (begunLocally) {
             connection.initiator().onBegun(this);
         } else {
             connection.write(channel, newBegin(connection.options()).setRemoteChannel(remoteChannel));
@@ -183,7 +185,7 @@ final class Amqp10Session {
 
     /** Leaves half of the handles unused, because the peer may free its own handles later than this side does. */
     boolean canInitiateLink() {
-        long handleMax = Math.min(remoteBegin.getHandleMax(), connection.options().handleMax());
+        long handleMax = Math.min(remoteHandleMax, connection.options().handleMax());
         return isOpen() && handles.nextClearBit(0) <= handleMax / 2;
     }
 
@@ -211,7 +213,7 @@ final class Amqp10Session {
                 case Transfer transfer -> transfer(transfer, payload, bytes);
                 case Disposition disposition -> disposition(disposition);
                 case Flow flow -> flow(flow);
-                case Attach attach -> attach(attach, payload.getReadOffset());
+                case Attach attach -> attach(attach, connection.performatives().retainedBytes(payload));
                 case Detach detach -> detach(detach);
                 case End end -> endedByPeer(end);
                 default -> throw Amqp10Exception.connection(
@@ -235,7 +237,7 @@ final class Amqp10Session {
         return link;
     }
 
-    /** @param size the encoded size of the attach in bytes */
+    /** @param size the estimated memory of the decoded attach in bytes */
     private void attach(Attach attach, int size) throws Amqp10Exception {
         if (attach.getHandle() > connection.options().handleMax()) {
             throw Amqp10Exception.connection(
@@ -256,12 +258,13 @@ final class Amqp10Session {
             throw Amqp10Exception.session(AmqpError.INVALID_FIELD, "sender attach has no initial-delivery-count");
         }
         int handle = request == null ? handles.nextClearBit(0) : (int) request.attach().getHandle();
-        if (handle > remoteBegin.getHandleMax()) {
+        if (handle > remoteHandleMax) {
             throw Amqp10Exception.session(
                     AmqpError.RESOURCE_LIMIT_EXCEEDED, "no free link handle within the client's handle-max");
         }
         if (!connection.tryReserveLinkBytes(LINK_BYTES + size)) {
-            throw Amqp10Exception.session(AmqpError.RESOURCE_LIMIT_EXCEEDED, "the connection has too many links");
+            throw Amqp10Exception.session(AmqpError.RESOURCE_LIMIT_EXCEEDED,
+                    "the connection has too many links, or limits.connection-memory is reached");
         }
         handles.set(handle);
         Amqp10Link link;

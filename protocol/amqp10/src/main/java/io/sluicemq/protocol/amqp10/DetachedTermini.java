@@ -18,9 +18,6 @@ import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 @LoopOwned
 final class DetachedTermini {
 
-    /** Estimated memory per entry. */
-    private static final int ENTRY_BYTES = 512;
-
     /** Expires a terminus if the cause requires it, then runs {@code done}. */
     interface EndAction {
         void end(LinkEndCause cause, Runnable done);
@@ -29,7 +26,7 @@ final class DetachedTermini {
     private record Key(String name, boolean fromPeer) {}
 
     /** @param session null once the session has ended */
-    private record Detached(Amqp10Session session, TerminusExpiryPolicy expiry, EndAction action) {}
+    private record Detached(Amqp10Session session, TerminusExpiryPolicy expiry, EndAction action, int bytes) {}
 
     private final Amqp10Connection connection;
     private final Map<Key, Detached> detached = new HashMap<>();
@@ -43,8 +40,8 @@ final class DetachedTermini {
     }
 
     void add(Amqp10Link link, TerminusExpiryPolicy expiry, EndAction action) {
-        connection.addLinkBytes(ENTRY_BYTES);
-        Detached previous = detached.put(key(link), new Detached(link.session(), expiry, action));
+        connection.addLinkBytes(link.memoryBytes()); // the action retains the link
+        Detached previous = detached.put(key(link), new Detached(link.session(), expiry, action, link.memoryBytes()));
         if (previous != null) {
             expire(previous);
         }
@@ -59,7 +56,7 @@ final class DetachedTermini {
     }
 
     private void expire(Detached each) {
-        connection.releaseLinkBytes(ENTRY_BYTES);
+        connection.releaseLinkBytes(each.bytes);
         each.action.end(LinkEndCause.FAILED, () -> {});
     }
 
@@ -72,10 +69,10 @@ final class DetachedTermini {
             }
             ended.add(each.getValue());
             if (LinkEndCause.SESSION_ENDED.expires(each.getValue().expiry)) {
-                connection.releaseLinkBytes(ENTRY_BYTES);
+                connection.releaseLinkBytes(each.getValue().bytes);
                 return true;
             }
-            each.setValue(new Detached(null, each.getValue().expiry, each.getValue().action));
+            each.setValue(new Detached(null, each.getValue().expiry, each.getValue().action, each.getValue().bytes));
             return false;
         });
         for (Detached each : ended) {

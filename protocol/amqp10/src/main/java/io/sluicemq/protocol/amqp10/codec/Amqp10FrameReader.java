@@ -31,6 +31,11 @@ public final class Amqp10FrameReader {
 
     private static final int WORD = 4;
 
+    /** Readers borrow their thread's buffer for one batch of input, so that an idle connection retains none. */
+    private static final ThreadLocal<BodyBuffer> SPARE = new ThreadLocal<>();
+
+    private record BodyBuffer(byte[] bytes, ProtonBuffer view) {}
+
     /** Receives decoded frames. */
     public interface Handler {
 
@@ -38,8 +43,7 @@ public final class Amqp10FrameReader {
         boolean onFrame(int type, int channel, ProtonBuffer body) throws Amqp10Exception;
     }
 
-    private byte[] bytes = {};
-    private ProtonBuffer body = ProtonByteArrayBufferAllocator.wrapped(bytes);
+    private BodyBuffer buffer;
     private long maxFrameBytes;
 
     public Amqp10FrameReader(long maxFrameBytes) {
@@ -56,6 +60,17 @@ public final class Amqp10FrameReader {
      * @throws Amqp10Exception if a frame is malformed or the handler rejects it
      */
     public void read(ByteBuf in, Handler handler) throws Amqp10Exception {
+        buffer = SPARE.get();
+        SPARE.set(null); // the handler may run another reader
+        try {
+            readFrames(in, handler);
+        } finally {
+            SPARE.set(buffer);
+            buffer = null;
+        }
+    }
+
+    private void readFrames(ByteBuf in, Handler handler) throws Amqp10Exception {
         boolean more = true;
         while (more && in.readableBytes() >= WORD) {
             int start = in.readerIndex();
@@ -77,8 +92,9 @@ public final class Amqp10FrameReader {
             int type = in.getUnsignedByte(start + 5);
             int channel = in.getUnsignedShort(start + 6);
             ensureCapacity(length);
-            in.getBytes(start + offset, bytes, 0, length);
+            in.getBytes(start + offset, buffer.bytes, 0, length);
             in.skipBytes((int) size);
+            ProtonBuffer body = buffer.view;
             body.setReadOffset(0);
             body.setWriteOffset(length);
             more = handler.onFrame(type, channel, body);
@@ -90,13 +106,14 @@ public final class Amqp10FrameReader {
     }
 
     private void ensureCapacity(int length) {
-        if (bytes.length < length) {
-            bytes = new byte[Math.max(length, Math.min(2 * bytes.length, (int) maxFrameBytes))];
-            body = ProtonByteArrayBufferAllocator.wrapped(bytes);
+        if (buffer == null || buffer.bytes.length < length) {
+            byte[] bytes = new byte[(int) Math.min(2L * length, maxFrameBytes)];
+            buffer = new BodyBuffer(bytes, ProtonByteArrayBufferAllocator.wrapped(bytes));
         }
     }
 
+    /** Returns the array behind the current frame's body. Call only from the handler. */
     public byte[] bodyBytes() {
-        return bytes;
+        return buffer.bytes;
     }
 }

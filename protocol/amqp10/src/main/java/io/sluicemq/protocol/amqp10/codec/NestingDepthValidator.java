@@ -8,15 +8,21 @@ final class NestingDepthValidator {
 
     static final int MAX_DEPTH = 32;
 
-    private NestingDepthValidator() {}
+    private int elements;
+
+    /** Returns the number of list, map and array elements in the value checked last. */
+    int elements() {
+        return elements;
+    }
 
     /** Checks the value at the read offset without consuming it. */
-    static void check(ProtonBuffer body) throws Amqp10Exception {
+    void check(ProtonBuffer body) throws Amqp10Exception {
+        elements = 0;
         check(body, body.getReadOffset(), body.getWriteOffset(), 0);
     }
 
     /** @return the offset after the value, or {@code end} for malformed input, which the decoder then reports */
-    private static int check(ProtonBuffer in, int from, int end, int depth) throws Amqp10Exception {
+    private int check(ProtonBuffer in, int from, int end, int depth) throws Amqp10Exception {
         if (depth > MAX_DEPTH) {
             throw Amqp10Exception.connection(AmqpError.DECODE_ERROR,
                     "frame values are nested more than " + MAX_DEPTH + " deep");
@@ -53,7 +59,7 @@ final class NestingDepthValidator {
         return (int) Math.min(end, at + width + size);
     }
 
-    private static int compound(ProtonBuffer in, int at, int end, int width, int code, int depth)
+    private int compound(ProtonBuffer in, int at, int end, int width, int code, int depth)
             throws Amqp10Exception {
         int next = sized(in, at, end, width);
         int value = at + 2 * width; // skip the size and the count
@@ -67,6 +73,7 @@ final class NestingDepthValidator {
                     AmqpError.DECODE_ERROR,
                     "frame declares " + count + " elements in only " + (next - value) + " bytes");
         }
+        elements += (int) count;
         if (code >= 0xE0) {
             // An array has a single element constructor, and only compound elements can nest further.
             if (value < next) {

@@ -17,38 +17,52 @@ import org.apache.qpid.protonj2.types.transport.Performative;
 /** Encodes and decodes performatives with the protonj2 codec. Not thread-safe. */
 public final class PerformativeCodec {
 
-    private final Decoder decoder = CodecFactory.getDefaultDecoder();
-    private final DecoderState decoderState = decoder.newDecoderState();
-    private final Decoder saslDecoder = CodecFactory.getDefaultSaslDecoder();
-    private final DecoderState saslDecoderState = saslDecoder.newDecoderState();
+    // Decoders are thread-safe and take several kilobytes each, so connections share them.
+    private static final Decoder DECODER = CodecFactory.getDefaultDecoder();
+    private static final Decoder SASL_DECODER = CodecFactory.getDefaultSaslDecoder();
+
+    /** The fields of an ordinary performative, which are mostly null or shared constants. */
+    private static final int ORDINARY_ELEMENTS = 64;
+
+    private static final int ELEMENT_BYTES = 100;
+    private static final int MAX_RETAINED_SCRATCH_BYTES = 1024;
+
+    private final NestingDepthValidator validator = new NestingDepthValidator();
+    private final DecoderState decoderState = DECODER.newDecoderState();
+    private final DecoderState saslDecoderState = SASL_DECODER.newDecoderState();
     private final Encoder encoder = CodecFactory.getDefaultEncoder();
     private final EncoderState encoderState = encoder.newEncoderState();
     private final Encoder saslEncoder = CodecFactory.getDefaultSaslEncoder();
     private final EncoderState saslEncoderState = saslEncoder.newEncoderState();
-    private final ProtonBuffer scratch = ProtonBufferAllocator.defaultAllocator().allocate(256);
+    private ProtonBuffer scratch = ProtonBufferAllocator.defaultAllocator().allocate(256);
 
     /** Reads a performative and leaves the buffer at the start of the payload. */
     public Performative read(ProtonBuffer body) throws Amqp10Exception {
-        return read(body, decoder, decoderState, Performative.class);
+        return read(body, DECODER, decoderState, Performative.class);
+    }
+
+    /** Estimates the heap used by the performative that was just read from {@code body}. */
+    public int retainedBytes(ProtonBuffer body) {
+        return body.getReadOffset() + ELEMENT_BYTES * Math.max(0, validator.elements() - ORDINARY_ELEMENTS);
     }
 
     public SaslPerformative readSasl(ProtonBuffer body) throws Amqp10Exception {
-        return read(body, saslDecoder, saslDecoderState, SaslPerformative.class);
+        return read(body, SASL_DECODER, saslDecoderState, SaslPerformative.class);
     }
 
     /** Returns the last section of a transaction control message, which is its body. */
     public Section<?> readBody(byte[] bytes, int length) throws Amqp10Exception {
         ProtonBuffer buffer = ProtonByteArrayBufferAllocator.wrapped(bytes, 0, length);
-        Section<?> last = read(buffer, decoder, decoderState, Section.class);
+        Section<?> last = read(buffer, DECODER, decoderState, Section.class);
         while (buffer.isReadable()) {
-            last = read(buffer, decoder, decoderState, Section.class);
+            last = read(buffer, DECODER, decoderState, Section.class);
         }
         return last;
     }
 
-    private static <T> T read(ProtonBuffer body, Decoder from, DecoderState state, Class<T> expected)
+    private <T> T read(ProtonBuffer body, Decoder from, DecoderState state, Class<T> expected)
             throws Amqp10Exception {
-        NestingDepthValidator.check(body);
+        validator.check(body);
         Object value;
         try {
             value = from.readObject(body, state);
@@ -83,7 +97,11 @@ public final class PerformativeCodec {
         scratch.clear();
         with.writeObject(scratch, state, performative);
         state.reset();
-        int length = scratch.getReadableBytes();
+        ProtonBuffer encoded = scratch;
+        int length = encoded.getReadableBytes();
+        if (length > MAX_RETAINED_SCRATCH_BYTES) {
+            scratch = ProtonBufferAllocator.defaultAllocator().allocate(256);
+        }
         int size = Amqp10FrameReader.HEADER_BYTES + length;
         if (size > maxFrameBytes) {
             return size;
@@ -93,7 +111,7 @@ public final class PerformativeCodec {
         out.writeByte(type);
         out.writeShort(channel);
         byte[] bytes = new byte[length];
-        scratch.readBytes(bytes, 0, length);
+        encoded.readBytes(bytes, 0, length);
         out.writeBytes(bytes);
         return size;
     }

@@ -118,6 +118,9 @@ public final class Amqp10MessageParser {
                 hasBody = MessageSectionCode.isBody(section);
             }
             int end = sectionEnd(section, validator.sectionValue(at));
+            if (section < MessageSectionCode.DATA) {
+                validator.checkHeaderElements();
+            }
             if (section == MessageSectionCode.DELIVERY_ANNOTATIONS) {
                 deliveryAnnotationsFrom = at;
                 deliveryAnnotationsTo = end;

@@ -12,6 +12,10 @@ final class EncodedValueValidator {
     /** Limits zero-width array elements per message: they cost nothing to send but take memory to decode. */
     static final int MAX_EMPTY_ELEMENTS = 4096;
 
+    /** Limits the elements before the body, which routing and conversion decode to many times their size. */
+    private static final int MAX_HEADER_ELEMENTS = 65_536;
+
+    private long totalElements;
     private byte[] bytes;
     private int limit;
     private int emptyElements;
@@ -21,6 +25,7 @@ final class EncodedValueValidator {
         bytes = message;
         limit = end;
         emptyElements = 0;
+        totalElements = 0;
     }
 
     /** Validates a value recursively and returns the offset after it. */
@@ -81,6 +86,7 @@ final class EncodedValueValidator {
             throw new MalformedMessageException(
                     "list, map or array has too many items: " + Integer.toUnsignedString(count));
         }
+        totalElements += count;
         return count;
     }
 
@@ -153,6 +159,14 @@ final class EncodedValueValidator {
     }
 
     // ---- sections
+
+    /** Call after each section that precedes the body. */
+    void checkHeaderElements() throws MalformedMessageException {
+        if (totalElements > MAX_HEADER_ELEMENTS) {
+            throw new MalformedMessageException(
+                    "message has more than " + MAX_HEADER_ELEMENTS + " values in its annotations and properties");
+        }
+    }
 
     /** Validates a section descriptor and returns its code. */
     int section(int at) throws MalformedMessageException {

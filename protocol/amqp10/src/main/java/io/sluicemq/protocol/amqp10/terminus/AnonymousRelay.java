@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.api.AddressOperations;
+import io.sluicemq.api.ConnectionMemory;
 import io.sluicemq.api.ConsumerOperations.ReplyAddress;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
@@ -16,27 +17,25 @@ import org.apache.qpid.protonj2.types.messaging.Target;
 public final class AnonymousRelay implements ResolvedTarget {
 
     private static final int MAX_CACHED_ADDRESSES = 1_000;
+    private static final long ENTRY_BYTES = 1024;
 
     private final String linkName;
     private final Target response;
     private final DestinationResolver destinations;
-    private final Map<String, Map<DestinationKind, PublishDestination>> cache =
-            new LinkedHashMap<>(16, 0.75f, true) {
-                private static final long serialVersionUID = 1L;
+    private final Map<String, Map<DestinationKind, PublishDestination>> cache = new LinkedHashMap<>(16, 0.75f, true);
+    private final ConnectionMemory memory;
+    /** The entries that are charged to connection memory. */
+    private int capacity;
 
-                @Override
-                protected boolean removeEldestEntry(
-                        Map.Entry<String, Map<DestinationKind, PublishDestination>> eldest) {
-                    return size() > MAX_CACHED_ADDRESSES;
-                }
-            };
+    private boolean closed;
 
     /** The callbacks of lookups in flight, in request order. */
     private final Map<LookupKey, List<TerminusCallback<PublishDestination>>> waiting = new HashMap<>();
 
     private record LookupKey(String to, DestinationKind kind) {}
 
-    AnonymousRelay(String linkName, Target response, DestinationResolver destinations) {
+    AnonymousRelay(String linkName, Target response, DestinationResolver destinations, ConnectionMemory memory) {
+        this.memory = memory;
         this.linkName = linkName;
         this.response = response;
         this.destinations = destinations;
@@ -91,6 +90,7 @@ public final class AnonymousRelay implements ResolvedTarget {
                 // Reply addresses are not cached, because only a lookup shows whether the requester is still there.
                 if (!to.startsWith(ReplyAddress.PREFIX)) {
                     cache.computeIfAbsent(to, key -> new EnumMap<>(DestinationKind.class)).put(kind, destination);
+                    trimCache();
                 }
                 all.forEach(each -> each.onSuccess(destination));
             }
@@ -101,6 +101,25 @@ public final class AnonymousRelay implements ResolvedTarget {
                 all.forEach(each -> each.onFailure(error));
             }
         });
+    }
+
+    /** Pays for a new entry, or evicts the least recently used one. */
+    private void trimCache() {
+        if (cache.size() <= capacity) {
+            return;
+        }
+        if (!closed && capacity < MAX_CACHED_ADDRESSES && memory.reserve(ENTRY_BYTES) == null) {
+            capacity++;
+        } else {
+            cache.remove(cache.keySet().iterator().next());
+        }
+    }
+
+    void close() {
+        closed = true;
+        cache.clear();
+        memory.adjust(-capacity * ENTRY_BYTES);
+        capacity = 0;
     }
 
     /** Evicts an address whose destination no longer exists. */

@@ -49,7 +49,8 @@ public final class TerminusResolver {
         }
         String address = requested.getAddress();
         if (address == null || address.isEmpty()) {
-            callback.onSuccess(new AnonymousRelay(linkName, responseTarget(requested, null), destinations));
+            callback.onSuccess(
+                    new AnonymousRelay(linkName, responseTarget(requested, null), destinations, client.connectionMemory()));
             return;
         }
         destinations.resolve(address, kind, TerminusCallback.chain(callback, destination -> {
@@ -271,7 +272,10 @@ public final class TerminusResolver {
     public void onLinkEnded(ResolvedTarget target, LinkEndCause cause, TerminusCallback<Void> callback) {
         switch (target) {
             case ResolvedTarget.Fixed fixed -> dynamicNodes.onLinkEnded(fixed.dynamic(), cause, callback);
-            case AnonymousRelay relay -> callback.onSuccess(null);
+            case AnonymousRelay relay -> {
+                relay.close();
+                callback.onSuccess(null);
+            }
         }
     }
 

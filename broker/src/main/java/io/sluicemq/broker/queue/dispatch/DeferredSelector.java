@@ -1,0 +1,78 @@
+package io.sluicemq.broker.queue.dispatch;
+
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.MessageFilter;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.pending.DequeueHandler;
+
+/**
+ * Applies a subscription's selector at the head of its queue, to the messages for which it was too expensive during
+ * routing. The subscriber therefore waits for its selector, and the publisher does not. The cost alone identifies
+ * these messages, so they need no mark in the journal.
+ */
+@LoopOwned
+final class DeferredSelector {
+
+    private final QueueContext queue;
+    private final ReadyMessages ready;
+    private final DequeueHandler dequeue;
+    private final Runnable resume;
+    // The last message that matched.
+    private int matchedLevel = -1;
+    private long matchedSequence;
+    private long prepaidCost;
+    private boolean waiting;
+
+    /** @param resume continues dispatch after a wait */
+    DeferredSelector(QueueContext queue, ReadyMessages ready, DequeueHandler dequeue, Runnable resume) {
+        this.queue = queue;
+        this.ready = ready;
+        this.dequeue = dequeue;
+        this.resume = resume;
+    }
+
+    boolean isWaiting() {
+        return waiting;
+    }
+
+    /** Removes messages until the first one matches and returns it; null if none is resident, or while waiting. */
+    QueueEntry firstMatch() {
+        for (QueueEntry entry = ready.first(); entry != null && !waiting; entry = ready.first()) {
+            long cost = queue.options().deferredCost(entry.message);
+            if (cost == 0 || ready.level(entry) == matchedLevel && entry.sequence == matchedSequence) {
+                return entry;
+            }
+            if (cost > MessageFilter.MAX_COST) {
+                queue.metrics().onLimitExceeded(
+                        "selector of " + queue + " over the matching work limit; the queue rejects the message");
+                dequeue.evict(entry, DeadLetterEvent.Reason.REJECTED);
+            } else if (pay(cost)) {
+                if (queue.options().filter().matches(entry.message)) {
+                    matchedLevel = ready.level(entry);
+                    matchedSequence = entry.sequence;
+                    return entry;
+                }
+                dequeue.discardUnmatched(entry);
+            }
+        }
+        return null;
+    }
+
+    private boolean pay(long cost) {
+        waiting = cost > prepaidCost && !queue.matching().tryCharge(cost);
+        prepaidCost = 0;
+        if (waiting) {
+            queue.matching().defer(cost, () -> {
+                waiting = false;
+                prepaidCost = cost;
+                if (!queue.isRemoved()) {
+                    resume.run();
+                }
+            });
+        }
+        return !waiting;
+    }
+}

@@ -1,0 +1,37 @@
+package io.sluicemq.broker.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.base.Quota;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** The byte limit on connections, channels and consumers. */
+class ConnectionMemoryTest {
+
+    private final JournaledTestBroker broker = JournaledTestBroker.fresh(2);
+    private final Quota memory = broker.engine.connectionMemory();
+    private final TestClient client = broker.connect(0);
+
+    @Test
+    void shouldRefuseOnlyTheLargeHolderAndReleaseEverythingOnClose() {
+        memory.limit(1 << 20);
+        client.does(() -> IntStream.range(0, 2000).forEach(i -> client.client.openChannel()));
+        client.does(() -> assertThat(client.client.openChannel()).isInstanceOf(BrokerError.LimitReached.class));
+
+        TestClient bystander = broker.connect(1);
+        long before = memory.used();
+        TestConsumer consumer = bystander.consumes(bystander.declares("q", Map.of()), 0);
+        assertThat(memory.used()).isBetween(before + 1, memory.limit());
+        bystander.<Void>asks(consumer.port::cancel).result();
+        assertThat(memory.used()).isEqualTo(before);
+
+        bystander.closes();
+        client.closes();
+        assertThat(memory.used()).isZero();
+    }
+}
