@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.PortableMessage;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
@@ -280,6 +281,17 @@ class EngineAdminTest {
         assertThat(look("from").unsettledMessages()).isZero();
         assertThat(broker.counters().droppedUnconfirmed()).isZero();
         assertThat(broker.counters().connections()).isEqualTo(1);
+    }
+
+    @Test
+    void shouldNotKeepTheCompleteBodyOfATruncatedMessage() {
+        declare("q", Map.of());
+        settled(operations.publish(ANN, "/", to("q", "x".repeat(100))));
+
+        MessageView view = settled(operations.get(ANN, "/", "q", 1, GetMode.ACCEPT, 10)).getFirst();
+
+        assertThat(view.bodyBytes()).isEqualTo(100);
+        assertThat(((PortableMessage.Body.Data) view.message().body()).bytes()).hasSize(10);
     }
 
     @Test

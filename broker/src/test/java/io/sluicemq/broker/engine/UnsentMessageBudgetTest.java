@@ -98,4 +98,18 @@ class UnsentMessageBudgetTest {
         }
         assertThat(broker.messageBytes()).isLessThan(BUDGET);
     }
+
+    @Test
+    void shouldReadOnlyAfterSharedCreditIsGranted() {
+        publishLarge();
+        pageOutEverything();
+
+        TestConsumer consumer = client.consumes(new ConsumerSpec("a", "tag", false, false, false, 0, true, 0, Map.of()));
+        assertThat(consumer.creditWanted).isOne();
+        assertThat(broker.queue("a").residentMessages()).isZero();
+
+        client.does(() -> consumer.port.grant(3));
+        assertThat(consumer.deliveries).hasSize(1);
+        assertThat(consumer.creditReturned).isEqualTo(2);
+    }
 }

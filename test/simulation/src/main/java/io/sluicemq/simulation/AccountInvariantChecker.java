@@ -27,6 +27,12 @@ final class AccountInvariantChecker {
     private final EngineInspector view;
     private final Map<CapacityAccount, AccountSample> seen = new IdentityHashMap<>();
     private long checks;
+    /** Bytes published since the loops were last idle; an alarm may not have reached their producers yet. */
+    private long recentBytes;
+    /** Bytes above the budget that the broker had no means to refuse. */
+    private long unavoidableBytes;
+    /** Whether every client must know by now that the budget is exceeded. */
+    private boolean overBudget;
 
     private static final class AccountSample {
         private AddressLimits limits;
@@ -362,6 +368,33 @@ final class AccountInvariantChecker {
         long used = Math.min(bytes, counters().messageBytes()) - unsentBytes;
         InvariantViolationError.unless(used <= plan.memoryBytes() + plan.loops() * (64L << 10),
                 "queues keep %d bytes in memory with a budget of %d", used, plan.memoryBytes());
+    }
+
+    /** @param blocked whether the client publishes although an alarm has told it to stop */
+    void onPublished(long bytes, boolean blocked) {
+        if (blocked) {
+            unavoidableBytes += bytes;
+        } else {
+            recentBytes += bytes;
+        }
+    }
+
+    /**
+     * Checks after each step that all accounted memory fits into the budget, whatever the state of the messages. Each
+     * loop may have 64 KiB that it has not reported. The only other excess allowed is what clients published before an
+     * alarm could reach them, or in spite of it.
+     */
+    void checkBudget(SimulationProfile plan) {
+        long used = counters().messageBytes();
+        long excess = used - plan.memoryBytes() - plan.loops() * (64L << 10);
+        InvariantViolationError.unless(excess <= unavoidableBytes + (overBudget ? 0 : recentBytes),
+                "%d bytes of message memory are in use with a budget of %d", used, plan.memoryBytes());
+        if (!broker.isAnyLoopReady()) {
+            unavoidableBytes = used <= plan.memoryBytes() ? 0 : Math.max(unavoidableBytes, excess);
+            overBudget = excess > 0;
+            recentBytes = 0;
+        }
+        overBudget &= excess > 0;
     }
 
     /** Checks all queues at quiescence. */

@@ -231,12 +231,14 @@ final class SimulatedClient implements SessionListener {
     private Message message(SimulatedDestination target, PublishedMessageModel sent) {
         int max = simulation.plan.maxBodyBytes();
         int size = random.nextInt(30) == 0 ? random.nextInt(12_000) : random.nextInt(max);
-        return new Message(
+        Message message = new Message(
                 SimulatedMessageFormat.FORMAT, target.exchange(), target.key(), List.of(),
                 SimulatedMessageFormat.header(sent.id, sent.group),
                 SimulatedMessageFormat.body(sent.id, size), sent.durable, sent.priority, sent.ttlMillis, client)
                 .notBefore(sent.notBeforeMillis)
                 .group(sent.group < 0 ? null : "group " + sent.group);
+        simulation.checker.onPublished(message.sizeBytes() + (long) Message.ENTRY_BYTES * sent.copies.size(), low);
+        return message;
     }
 
     private PublishedMessageModel sends(SimulatedDestination target, TransactionModel tx, String producer) {

@@ -48,7 +48,7 @@ final class Simulation {
     private final List<SimulatedClient> peers = new ArrayList<>();
     private final List<DeferredStep> later = new ArrayList<>();
     private SimulatedBroker broker;
-    private AccountInvariantChecker checker;
+    AccountInvariantChecker checker;
     private long step;
     private long names;
     private long nowNanos;
@@ -93,6 +93,9 @@ final class Simulation {
         for (step = 0; step < steps; step++) {
             step();
             checker.check();
+            if (limits.isOn()) {
+                checker.checkBudget(plan);
+            }
         }
         finish();
         statistics.limitsChanged(limits.changes());

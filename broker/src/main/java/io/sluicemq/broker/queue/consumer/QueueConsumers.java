@@ -71,11 +71,11 @@ public final class QueueConsumers {
         return all.size() > filtering;
     }
 
-    /** Returns whether an unfiltered consumer could take a message now, given shared credit. Visits every consumer. */
+    /** Returns whether an unfiltered consumer could take a message now. Visits every consumer. */
     public boolean canTakeHead() {
         for (int i = 0; i < all.size(); i++) {
             QueueConsumer consumer = all.get(i);
-            if (!consumer.filters() && consumer.hasDemand() && consumer.isWindowOpen() && isEligible(consumer)) {
+            if (!consumer.filters() && consumer.canTake() && isEligible(consumer)) {
                 return true;
             }
         }

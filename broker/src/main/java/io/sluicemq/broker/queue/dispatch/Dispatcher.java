@@ -58,6 +58,8 @@ public final class Dispatcher {
     private QueuePager pager;
     private boolean dispatching;
     private boolean dispatchAgain;
+    /** Whether consumers keep unused shared credit until the current page-in ends. */
+    private boolean creditRetained;
 
     public Dispatcher(
             QueueContext queue, ReadyMessages ready, PendingMessages pending, DequeueHandler dequeue,
@@ -233,7 +235,8 @@ public final class Dispatcher {
     /** Skips a consumer without a match: two of them would pass the shared credit back and forth forever. */
     private void requestCredit(QueueConsumer consumer) {
         boolean scans = consumer.filters() || groups.anyReady();
-        if (scans ? consumer.mayMatch : ready.first() != null && !awaitsSelector()) {
+        boolean headAvailable = ready.first() != null || pager != null && pager.readsHeadOnDemand();
+        if (scans ? consumer.mayMatch : headAvailable && !awaitsSelector()) {
             consumer.requestCredit(loop);
         }
     }
@@ -325,6 +328,7 @@ public final class Dispatcher {
     public void onPurged() {
         scanner.onPurged();
         serveGets();
+        returnRetainedCredit();
         drains.check();
     }
 
@@ -332,6 +336,7 @@ public final class Dispatcher {
     public void onReadCancelled() {
         serveGets();
         readAhead();
+        returnRetainedCredit();
         drains.check();
     }
 
@@ -339,6 +344,7 @@ public final class Dispatcher {
         serveGets();
         // Consumers without a resident match may have been waiting for this read.
         dispatchNew();
+        returnRetainedCredit();
     }
 
     boolean canTake(QueueConsumer consumer) {
@@ -400,9 +406,21 @@ public final class Dispatcher {
             return;
         }
         reoffer(consumer);
-        // Another consumer of the same client may need the unused credit.
-        if (!consumer.isScanPending()) {
-            consumer.returnUnusedCredit(loop);
+        if (pager != null && pager.isLoading() && pager.readsHeadOnDemand()) {
+            creditRetained = true;
+        } else if (!consumer.isScanPending()) {
+            consumer.returnUnusedCredit(loop); // another consumer of the same client may need it
+        }
+    }
+
+    private void returnRetainedCredit() {
+        if (creditRetained && !pager.isLoading()) {
+            creditRetained = false;
+            for (QueueConsumer consumer : List.copyOf(consumers.all())) {
+                if (!consumer.isScanPending()) {
+                    consumer.returnUnusedCredit(loop);
+                }
+            }
         }
     }
 

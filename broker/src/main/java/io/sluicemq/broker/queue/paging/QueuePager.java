@@ -389,7 +389,7 @@ public final class QueuePager implements PagedMessageExpiry {
 
     /** @param deliverable whether this level or a higher one has resident messages; if not, dispatch is stalled */
     private boolean mayLoad(int level, boolean deliverable) {
-        if (firstBytes(level) > queue.memory().maxResidentBytes()) {
+        if (isOversized(level)) {
             return !deliverable && canDeliverHead(); // it must not wait in memory for a consumer
         }
         int resident = ready.resident(level);
@@ -404,6 +404,16 @@ public final class QueuePager implements PagedMessageExpiry {
                         && (maxBytes == NONE
                                 || freeBytes() >= Math.max(maxBytes / MIN_FREE_DIVISOR, firstBytes(level)))
                         && (maxMessages == NONE || freeMessages() >= maxMessages / MIN_FREE_DIVISOR);
+    }
+
+    private boolean isOversized(int level) {
+        return firstBytes(level) > queue.memory().maxResidentBytes();
+    }
+
+    /** Returns whether the head of the queue is paged out, and so large that it is read only for a waiting consumer. */
+    public boolean readsHeadOnDemand() {
+        return ready.size() > 0 && ready.first() == null && ready.hasPaged(ready.highest())
+                && isOversized(ready.highest());
     }
 
     private long firstBytes(int level) {

@@ -5,19 +5,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.MutableLimit;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
+import io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat;
 import io.sluicemq.testkit.ManualLoop;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.apache.qpid.protonj2.types.Binary;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.UnsignedInteger;
@@ -712,11 +716,48 @@ class ResumableLinkRegistryTest {
         lab.loops.runAll();
     }
 
+    @Test
+    void shouldResumePagedOutDeliveriesAfterReadingThem() {
+        leave("r", 2);
+        Amqp10TestPeer peer = Amqp10TestPeer.opened(
+                lab, 0, Amqp10BrokerFixture.OPTIONS, Amqp10TestPeer.open().setContainerId("client"));
+        peer.begin(0);
+        Map<Binary, DeliveryState> map = new HashMap<>();
+        map.put(receiversTag(0), null);
+        map.put(receiversTag(1), null);
+        peer.send(receiver().setUnsettled(map));
+        assertThat(peer.expect(Attach.class).getUnsettled()).hasSize(2);
+        peer.send(Amqp10TestPeer.credit(0, 0, 2));
+        peer.expectNothing();
+
+        completeRead(new Message(Amqp10MessageFormat.INSTANCE, "", "q", List.of(), new byte[0],
+                Amqp10TestPeer.message("paged"), false, 0, Message.NO_TTL, null));
+        assertThat(texts(peer.frames())).containsExactly("again paged");
+        assertThat(dropped).isEmpty();
+
+        completeRead(null);
+        assertThat(dropped).as("an unreadable message is requeued").hasSize(1);
+        publish(2);
+        assertThat(texts(peer.frames())).as("its credit is not lost").containsExactly("0");
+    }
+
+    private void completeRead(Message message) {
+        lab.loops.get(0).run(() -> reads.remove().accept(message));
+        lab.loops.runAll();
+    }
+
+    private final ArrayDeque<Consumer<Message>> reads = new ArrayDeque<>();
+
     private final class NamedDelivery implements Delivery {
         private final String name;
 
         NamedDelivery(String name) {
             this.name = name;
+        }
+
+        @Override
+        public void reloadMessage(Loop caller, Consumer<Message> callback) {
+            reads.add(callback);
         }
 
         @Override

@@ -4,17 +4,24 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Command;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
+import com.rabbitmq.client.TrafficListener;
 import io.sluicemq.campaign.HeapMeasuredBroker;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
+import java.net.Socket;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
 import org.apache.qpid.jms.JmsConnectionFactory;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -53,6 +60,68 @@ class LargePrefetchTest {
                 assertThat(publisher.messageCount("work")).isZero();
             }
         }
+    }
+
+    @Test
+    void shouldSurviveConsumersThatStallOnHugeMessages() throws Exception {
+        int bytes = 32 << 20;
+        List<String> queues = List.of("a", "b", "c", "d", "e");
+        Semaphore resume = new Semaphore(0);
+        try (HeapMeasuredBroker process = HeapMeasuredBroker.startWithHeap(128)) {
+            ConnectionFactory factory = new ConnectionFactory();
+            factory.setUri("amqp://127.0.0.1:" + process.broker().port());
+            factory.setAutomaticRecoveryEnabled(false);
+            try (Connection connection = factory.newConnection()) {
+                Channel channel = connection.createChannel();
+                channel.confirmSelect();
+                channel.queueDeclare("results", false, false, false, null);
+                for (String queue : queues) {
+                    channel.queueDeclare(queue, true, false, false, null);
+                    channel.basicPublish("", queue, MessageProperties.PERSISTENT_BASIC, new byte[bytes]);
+                    channel.waitForConfirmsOrDie();
+                }
+                List<Socket> sockets = new ArrayList<>();
+                for (String queue : queues) {
+                    sockets.add(subscribeAndStall(factory.clone(), queue, resume));
+                    publishResult(channel);
+                }
+                // The broker must close the first connection itself, or the other messages cannot be read.
+                for (Socket socket : sockets.subList(1, sockets.size())) {
+                    socket.close();
+                }
+
+                BlockingQueue<Integer> sizes = new LinkedBlockingQueue<>();
+                for (String queue : queues.reversed()) {
+                    channel.basicConsume(queue, (tag, delivery) -> sizes.add(delivery.getBody().length), tag -> {});
+                    assertThat(sizes.take()).isEqualTo(bytes);
+                }
+            }
+        } finally {
+            resume.release(queues.size());
+        }
+    }
+
+    /** Opens a connection whose reader thread blocks after basic.consume-ok. */
+    private static Socket subscribeAndStall(ConnectionFactory factory, String queue, Semaphore resume)
+            throws Exception {
+        List<Socket> sockets = new ArrayList<>();
+        Semaphore subscribed = new Semaphore(0);
+        factory.setSocketConfigurator(sockets::add);
+        factory.setTrafficListener(new TrafficListener() {
+            @Override
+            public void write(Command command) {}
+
+            @Override
+            public void read(Command command) {
+                if (command.getMethod() instanceof AMQP.Basic.ConsumeOk) {
+                    subscribed.release();
+                    resume.acquireUninterruptibly();
+                }
+            }
+        });
+        factory.newConnection().createChannel().asyncRpc(new AMQP.Basic.Consume.Builder().queue(queue).build());
+        subscribed.acquire();
+        return sockets.getFirst();
     }
 
     private static void receiveAndRequeue(ConnectionFactory factory, Channel publisher) throws Exception {
