@@ -81,11 +81,6 @@ final class ConsumerMemoryTracker {
         return allowance != null && allowance.isExhausted() ? allowance.messages() : 0;
     }
 
-    void onWritten(QueueConsumer consumer) {
-        consumer.unsent.releaseUpTo(consumer.writtenBytes());
-        updateInFlight(consumer);
-    }
-
     void onSettled(QueueConsumer consumer, Message message) {
         if (consumer.allowance != null) {
             consumer.allowance.remove(message);

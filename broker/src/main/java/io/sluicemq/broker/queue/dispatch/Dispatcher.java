@@ -429,7 +429,7 @@ public final class Dispatcher {
             return;
         }
         consumer.onWritten(bytes);
-        consumerMemory.onWritten(consumer);
+        consumerMemory.updateInFlight(consumer);
         reoffer(consumer);
     }
 

@@ -262,6 +262,7 @@ public final class QueueConsumer {
         withheldBytes = 0;
         windowBytes += bytes;
         writtenBytes += bytes;
+        unsent.releaseUpTo(writtenBytes);
     }
 
     /** Returns the total bytes written to its socket. */
