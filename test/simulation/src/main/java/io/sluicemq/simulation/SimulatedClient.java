@@ -47,6 +47,7 @@ final class SimulatedClient implements SessionListener {
     /** Whether deliveries are requeued immediately. */
     boolean stopped;
     private boolean low;
+    private int alarms;
     private int transactions;
     private BrokerSession.Transaction openTransaction;
     private final List<UnackedDelivery> inTransaction = new ArrayList<>();
@@ -338,6 +339,7 @@ final class SimulatedClient implements SessionListener {
             }
             openTransaction = client.beginTransaction();
             openTx = ledger.begins("t" + transactions++);
+            openTx.earlierAlarms = alarms;
             addToTransaction();
             if (atOnce) {
                 endTransaction();
@@ -408,6 +410,8 @@ final class SimulatedClient implements SessionListener {
                         ? ledger.mayRefuse(tx)
                         : tx.publishes.stream().flatMap(sent -> sent.copies.stream())
                                 .anyMatch(copy -> copy.queue.refuses);
+                // A lasting alarm rolls back the transactions that hold its resource.
+                mayBeRefused |= error instanceof BrokerError.LimitReached && alarms > tx.earlierAlarms;
                 InvariantViolationError.unless(mayBeRefused || closing && error instanceof BrokerError.Unavailable,
                         "%s was rejected: %s",
                         tx, error);
@@ -775,6 +779,7 @@ final class SimulatedClient implements SessionListener {
     @Override
     public void onResourceAlarm(String reason) {
         low = true;
+        alarms++;
     }
 
     @Override

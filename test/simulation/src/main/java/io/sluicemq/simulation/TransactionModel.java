@@ -21,6 +21,9 @@ final class TransactionModel {
     final List<PublishedMessageModel> publishes = new ArrayList<>();
     final List<QueuedMessageModel> accepts = new ArrayList<>();
 
+    /** The number of alarms that had blocked its client before it began. */
+    int earlierAlarms;
+
     TransactionModel(String name) {
         this.name = name;
     }
