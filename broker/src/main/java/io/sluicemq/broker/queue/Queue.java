@@ -259,7 +259,7 @@ public final class Queue implements QueueContext {
     public void enablePaging(long queueId) {
         id = queueId;
         pager = new QueuePager(
-                this, ready, unacked, consumers, mapper, dequeue, journaled, dispatcher::hasPendingGets,
+                this, ready, unacked, consumers, mapper, dequeue, journaled, dispatcher::needsHead,
                 this::onReadCompleted);
         expiry.enablePaging(pager);
         acks.enablePaging(pager);

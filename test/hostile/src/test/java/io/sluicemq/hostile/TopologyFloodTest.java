@@ -133,6 +133,18 @@ class TopologyFloodTest {
     }
 
     @Test
+    void shouldRejectAMessageWhoseAnnotationsWouldDecodeToTooManyObjects() throws IOException {
+        try (Amqp10HostileClient sender = Amqp10HostileClient.open(broker.port(), 0)) {
+            sender.attachSender(0, "/exchanges/amq.headers");
+            byte[] annotations = Amqp10TestFrames.encode(
+                    new MessageAnnotations(Map.of(Symbol.valueOf("x-a"), Collections.nCopies(66_000, List.of()))));
+            sender.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, 0), annotations));
+            assertThat(sender.skipTo(Disposition.class).getState()).isInstanceOfSatisfying(Rejected.class,
+                    rejected -> assertThat(rejected.getError().getDescription()).contains("65536 values"));
+        }
+    }
+
+    @Test
     void shouldRefuseConsumersBeforeTheyExceedConnectionMemory() throws IOException {
         try (Amqp091HostileClient flood = Amqp091HostileClient.withChannel(broker.port())) {
             flood.send(exclusiveQueue("q", none -> {}));

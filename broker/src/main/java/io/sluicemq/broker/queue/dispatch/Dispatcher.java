@@ -248,12 +248,12 @@ public final class Dispatcher {
     }
 
     private boolean hasDemand() {
-        // Messages that the queue's selector does not match leave only at the head.
-        return consumers.hasUnfiltered() || hasPendingGets() || selector != null && consumers.hasNonBrowsing();
+        return consumers.hasUnfiltered() || needsHead();
     }
 
-    public boolean hasPendingGets() {
-        return !gets.isEmpty();
+    /** Returns whether a get needs the first message, or the queue's selector, which discards only at the head. */
+    public boolean needsHead() {
+        return !gets.isEmpty() || selector != null && consumers.hasNonBrowsing() && !consumers.hasUnfiltered();
     }
 
     private void take(QueueEntry entry, QueueConsumer consumer) {

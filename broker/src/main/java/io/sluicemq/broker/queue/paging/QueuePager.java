@@ -73,7 +73,7 @@ public final class QueuePager implements PagedMessageExpiry {
     private final PagedEntryMapper mapper;
     private final DequeueHandler dequeue;
     private final JournaledMessages journaled;
-    private final BooleanSupplier hasPendingGets;
+    private final BooleanSupplier needsHead;
     private final Runnable onReadCompleted;
     private long indexBytes;
     private int pinned;
@@ -88,12 +88,12 @@ public final class QueuePager implements PagedMessageExpiry {
     private boolean backingOff;
 
     /**
-     * @param hasPendingGets whether a get is waiting for the head of the queue
+     * @param needsHead whether a get or the selector of the queue needs the first message
      * @param onReadCompleted run after each read, and after the back-off that follows a failed one
      */
     public QueuePager(
             QueueContext queue, ReadyMessages ready, UnackedMessages unacked, QueueConsumers consumers,
-            PagedEntryMapper mapper, DequeueHandler dequeue, JournaledMessages journaled, BooleanSupplier hasPendingGets,
+            PagedEntryMapper mapper, DequeueHandler dequeue, JournaledMessages journaled, BooleanSupplier needsHead,
             Runnable onReadCompleted) {
         this.queue = queue;
         this.ready = ready;
@@ -104,7 +104,7 @@ public final class QueuePager implements PagedMessageExpiry {
         this.mapper = mapper;
         this.dequeue = dequeue;
         this.journaled = journaled;
-        this.hasPendingGets = hasPendingGets;
+        this.needsHead = needsHead;
         this.onReadCompleted = onReadCompleted;
         this.charges = new PagedMessageCharges(loop);
         dequeue.deadLetterBacklog().enablePaging(onReadCompleted, this::logReadFailure);
@@ -153,11 +153,11 @@ public final class QueuePager implements PagedMessageExpiry {
         if (low && ready.residentBytes() > queue.memory().maxResidentBytes()) {
             return canDeliverHead() ? 1 : 0;
         }
-        return consumers.hasUnfiltered() || hasPendingGets.getAsBoolean() || isLimited() && !low ? 1 : 0;
+        return consumers.hasUnfiltered() || needsHead.getAsBoolean() || isLimited() && !low ? 1 : 0;
     }
 
     private boolean canDeliverHead() {
-        return hasPendingGets.getAsBoolean() || consumers.canTakeHead();
+        return needsHead.getAsBoolean() || consumers.canTakeHead();
     }
 
     public boolean needsPageOut() {

@@ -24,6 +24,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The address-full policies as observed by a publisher. */
@@ -41,6 +42,51 @@ class AddressFullPolicyInteropTest {
         for (String number : numbers(from, to)) {
             channel.basicPublish(exchange, key, MessageProperties.MINIMAL_PERSISTENT_BASIC, bytes(number));
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"BLOCK, 10, 0", "FAIL, 10, 0", "DROP, 10, 0", "RING, 10, 1", "PAGE, 11, 0"})
+    void shouldApplyEachPolicyToATopicWithBoundQueues(AddressFullPolicy policy, int kept, int first, InteropFixture lab)
+            throws Exception {
+        String topic = lab.name("audit");
+        String other = lab.name("prices");
+        List<String> queues = List.of(lab.boundQueue("amq.topic", topic), lab.boundQueue("amq.topic", topic));
+        String otherQueue = lab.boundQueue("amq.topic", other);
+        lab.limit(AddressOptions.match(topic).maxSizeBytes(1 << 20).fullPolicy(policy));
+        Channel channel = lab.channel();
+        ConfirmRecorder confirms = ConfirmRecorder.on(channel);
+
+        for (int i = 0; i <= LIMIT; i++) {
+            channel.basicPublish("amq.topic", topic, null, BackgroundPublisher.body(i, 100_000));
+        }
+        confirms.acked(policy == AddressFullPolicy.BLOCK || policy == AddressFullPolicy.FAIL ? LIMIT : LIMIT + 1);
+        if (policy == AddressFullPolicy.BLOCK) {
+            lab.awaitParked(1);
+        } else if (policy == AddressFullPolicy.FAIL) {
+            assertThat(confirms.nacked(1)).containsExactly(LIMIT + 1L);
+        }
+
+        lab.publish("amq.topic", other, "unaffected");
+        assertThat(lab.drain(otherQueue)).containsExactly("unaffected");
+        assertThat(lab.depth(queues.getLast())).isEqualTo(kept);
+        assertThat(lab.take(queues.getFirst()))
+                .map(response -> BackgroundPublisher.number(response.getBody()))
+                .hasSize(kept)
+                .startsWith(first);
+    }
+
+    @Test
+    void shouldApplyReloadedDeliveryAttemptsToADeclaredQueue(InteropFixture lab) throws Exception {
+        String queue = lab.queue();
+        String dead = lab.queue();
+        lab.limit(AddressOptions.match(queue).maxDeliveryAttempts(2).deadLetterAddress(dead));
+        lab.send(queue, "poison");
+        Channel channel = lab.channel();
+        for (int i = 0; i < 2; i++) {
+            channel.basicReject(channel.basicGet(queue, false).getEnvelope().getDeliveryTag(), true);
+        }
+        InteropFixture.until("the message is dead-lettered", () -> lab.depth(dead) == 1);
+        assertThat(lab.depth(queue)).isZero();
     }
 
     // ---- fail
