@@ -107,7 +107,7 @@ public final class EmbeddedBroker implements BrokerUnderTest {
     }
 
     /** Deletes a directory recursively. */
-    static void delete(Path dir) throws IOException {
+    public static void delete(Path dir) throws IOException {
         try (Stream<Path> files = Files.walk(dir)) {
             for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(file);

@@ -7,7 +7,7 @@ import com.rabbitmq.client.TopologyRecoveryException;
 import com.rabbitmq.client.impl.ForgivingExceptionHandler;
 
 /** Suppresses client logging, for clients that abort their own connections on purpose. */
-final class SilentExceptionHandler extends ForgivingExceptionHandler {
+public final class SilentExceptionHandler extends ForgivingExceptionHandler {
 
     @Override
     public void handleUnexpectedConnectionDriverException(Connection connection, Throwable cause) {

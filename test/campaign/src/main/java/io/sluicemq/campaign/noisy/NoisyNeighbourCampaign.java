@@ -1,0 +1,159 @@
+package io.sluicemq.campaign.noisy;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Runs seeded random workloads or named scenarios, and prints a replay command for each failure. */
+@Command(name = "noisy-neighbour", mixinStandardHelpOptions = true, sortOptions = false,
+        description = "Overloads a broker with a small heap and checks for crashes, standstills and delayed bystanders.",
+        footer = {"", "Exit codes: 0 passed, 1 failed, 2 usage error."})
+public final class NoisyNeighbourCampaign implements Callable<Integer> {
+
+    private static final int HEAP_MEBIBYTES = 128;
+    private static final long WORKLOAD_BYTES = 3L * HEAP_MEBIBYTES << 20;
+
+    /** Allows for the bystanders' messages in flight. */
+    private static final long IDLE_BYTES = 4096;
+
+    @Option(names = "--seed", split = ",", defaultValue = "1", paramLabel = "SEED",
+            description = "First seed, or a list of the first seeds (default: ${DEFAULT-VALUE}).")
+    private List<Long> firstSeeds;
+
+    @Option(names = "--workloads", defaultValue = "200",
+            description = "Number of workloads; further seeds are consecutive (default: ${DEFAULT-VALUE}).")
+    private int workloads;
+
+    @Option(names = "--scenario", split = ",", arity = "0..1", paramLabel = "NAME",
+            description = "Run these scenarios, or all, instead of random workloads: ${COMPLETION-CANDIDATES}.")
+    private List<NoisyScenario> scenarios;
+
+    @Option(names = "--protocol", split = ",", paramLabel = "NAME",
+            description = "Protocols of the scenarios: ${COMPLETION-CANDIDATES} (default: all).")
+    private List<ClientProtocol> protocols;
+
+    @Option(names = "--max-millis", defaultValue = "1000",
+            description = "Limit for a bystander's round trip (default: ${DEFAULT-VALUE}).")
+    private long maxMillis;
+
+    @Option(names = "--standstill-seconds", defaultValue = "30",
+            description = "Limit for the time without progress (default: ${DEFAULT-VALUE}).")
+    private long standstillSeconds;
+
+    private final PrintStream out;
+    private int passed;
+    private int failed;
+    private long longestMillis;
+
+    NoisyNeighbourCampaign(PrintStream out) {
+        this.out = out;
+    }
+
+    public static void main(String[] arguments) {
+        // Clients are killed on purpose, and unexpected failures reach the workload as exceptions.
+        ((Logger) LoggerFactory.getLogger("org.apache.qpid.jms")).setLevel(Level.OFF);
+        System.exit(new NoisyNeighbourCampaign(System.out).execute(arguments));
+    }
+
+    int execute(String... arguments) {
+        return new CommandLine(this).setCaseInsensitiveEnumValuesAllowed(true).execute(arguments);
+    }
+
+    @Override
+    public Integer call() throws Exception {
+        WorkloadRunner runner = new WorkloadRunner(Duration.ofMillis(maxMillis), Duration.ofSeconds(standstillSeconds));
+        if (scenarios != null) {
+            for (NoisyScenario scenario : scenarios.isEmpty() ? List.of(NoisyScenario.values()) : scenarios) {
+                runScenario(runner, scenario);
+            }
+        } else if (protocols == null) {
+            while (passed + failed < workloads) {
+                runSeedsUntilFailure(runner);
+            }
+        }
+        if (passed + failed == 0) {
+            out.println("The options select no workload; --protocol requires a --scenario that supports it.");
+            return CommandLine.ExitCode.USAGE;
+        }
+        out.println(passed + " passed with bystanders within " + longestMillis + " ms, " + failed + " failed.");
+        return failed == 0 ? 0 : 1;
+    }
+
+    private void runScenario(WorkloadRunner runner, NoisyScenario scenario) throws Exception {
+        for (ClientProtocol protocol : scenario.protocols()) {
+            if (protocols == null || protocols.contains(protocol)) {
+                try (SmallHeapBroker broker = scenario.startBroker()) {
+                    String replayOptions = "--scenario " + scenario + " --protocol " + protocol;
+                    report(scenario + " over " + protocol, replayOptions, () -> {
+                        Duration latency = runner.run(broker, clients -> scenario.run(clients, protocol));
+                        // The broker must recover everything that it accepted with the same heap.
+                        broker.restart();
+                        runner.run(broker, _ -> {});
+                        return latency;
+                    });
+                }
+            }
+        }
+    }
+
+    /** The workloads share one broker, so that leaks accumulate. */
+    private void runSeedsUntilFailure(WorkloadRunner runner) throws Exception {
+        try (SmallHeapBroker broker = new SmallHeapBroker(HEAP_MEBIBYTES, "")) {
+            List<String> history = new ArrayList<>();
+            while (passed + failed < workloads) {
+                int listed = Math.min(passed + failed, firstSeeds.size() - 1);
+                long seed = firstSeeds.get(listed) + passed + failed - listed;
+                history.add(Long.toString(seed));
+                WorkloadPlan plan = WorkloadPlan.of(seed);
+                if (!report(plan.toString(), "--seed " + seed + " --workloads 1", () -> runner.run(broker, clients -> {
+                    new RandomNoisyWorkload(plan, WORKLOAD_BYTES, clients).run();
+                    awaitMemoryRelease(broker, clients, runner.standstillTimeout().dividedBy(2));
+                }))) {
+                    out.println("  this broker's full history: --seed " + String.join(",", history) + " --workloads "
+                            + history.size());
+                    return;
+                }
+            }
+        }
+    }
+
+    private static void awaitMemoryRelease(SmallHeapBroker broker, WorkloadClients clients, Duration timeout)
+            throws IOException {
+        for (long bytes = broker.accountedBytes(); Math.abs(bytes) > IDLE_BYTES; bytes = broker.accountedBytes()) {
+            WorkloadClients.check(clients.idleTime().compareTo(timeout) < 0,
+                    bytes + " bytes of message memory remain after the queues were deleted");
+        }
+    }
+
+    private boolean report(String name, String replayOptions, Callable<Duration> workload) throws Exception {
+        long start = System.nanoTime();
+        try {
+            Duration latency = workload.call();
+            out.printf(Locale.ROOT, "passed in %5.1f s, bystanders within %4d ms: %s%n",
+                    (System.nanoTime() - start) / 1e9, latency.toMillis(), name);
+            longestMillis = Math.max(longestMillis, latency.toMillis());
+            passed++;
+            return true;
+        } catch (IllegalStateException | IOException e) {
+            out.println("FAILED: " + name);
+            out.print(String.valueOf(e.getMessage()).indent(2));
+            for (Throwable cause = e.getCause(); cause != null; cause = cause.getCause()) {
+                out.println("  caused by: " + cause);
+            }
+            out.println("  repeat with: test/run noisy-neighbour " + replayOptions + " --max-millis " + maxMillis
+                    + " --standstill-seconds " + standstillSeconds);
+            failed++;
+            return false;
+        }
+    }
+}

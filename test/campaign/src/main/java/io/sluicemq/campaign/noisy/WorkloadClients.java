@@ -1,0 +1,159 @@
+package io.sluicemq.campaign.noisy;
+
+import com.rabbitmq.client.Channel;
+import io.sluicemq.campaign.noisy.ProtocolDriver.ReceivedMessage;
+import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+
+/** The connections, threads and queues of one workload, with its progress and first failure. Thread-safe. */
+final class WorkloadClients implements AutoCloseable {
+
+    static final int RECEIVE_MILLIS = 20;
+
+    interface ClientTask {
+        void run() throws Exception;
+    }
+
+    private final SmallHeapBroker broker;
+    private final String virtualHost;
+    private final List<ProtocolDriver> drivers = new CopyOnWriteArrayList<>();
+    private final List<Thread> threads = new CopyOnWriteArrayList<>();
+    private final List<String> queues = new CopyOnWriteArrayList<>();
+    private final CompletableFuture<Throwable> failure = new CompletableFuture<>();
+    private volatile long lastProgressNanos = System.nanoTime();
+    private Channel topology;
+
+    WorkloadClients(SmallHeapBroker broker, String virtualHost) {
+        this.broker = broker;
+        this.virtualHost = virtualHost;
+    }
+
+    SmallHeapBroker broker() {
+        return broker;
+    }
+
+    String virtualHost() {
+        return virtualHost;
+    }
+
+    /** Runs a task on its own thread. The future completes on success only; an exception fails the workload. */
+    Future<Void> start(ClientTask task) {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        threads.add(Thread.ofPlatform().daemon().start(() -> {
+            try {
+                task.run();
+                done.complete(null);
+            } catch (Exception | Error e) {
+                failure.complete(e);
+            }
+        }));
+        return done;
+    }
+
+    static void awaitAll(List<Future<Void>> tasks) throws InterruptedException, ExecutionException {
+        for (Future<Void> task : tasks) {
+            task.get();
+        }
+    }
+
+    /** The first exception of any task, or null. */
+    Throwable failure() {
+        return failure.getNow(null);
+    }
+
+    void recordProgress() {
+        lastProgressNanos = System.nanoTime();
+    }
+
+    Duration idleTime() {
+        return Duration.ofNanos(System.nanoTime() - lastProgressNanos);
+    }
+
+    ProtocolDriver connect(ClientProtocol protocol, SessionMode mode, int prefetch) throws Exception {
+        ProtocolDriver driver = protocol.connect(broker.port(), virtualHost, mode, prefetch);
+        drivers.add(driver);
+        return driver;
+    }
+
+    ProtocolDriver connect(ClientProtocol protocol) throws Exception {
+        return connect(protocol, SessionMode.CLIENT_ACK, ProtocolDriver.DEFAULT_PREFETCH);
+    }
+
+    /** The channel that declares the topology for clients of all protocols. */
+    synchronized Channel topology() throws Exception {
+        if (topology == null) {
+            topology = ((Amqp091Driver) connect(ClientProtocol.AMQP091)).channel();
+        }
+        return topology;
+    }
+
+    void declareQueue(String name) throws Exception {
+        declareQueue(name, Map.of());
+    }
+
+    void declareQueue(String name, Map<String, Object> arguments) throws Exception {
+        topology().queueDeclare(name, true, false, false, arguments);
+        queues.add(name);
+        recordProgress();
+    }
+
+    /** Binds {@code count} new queues without consumers to a topic. */
+    void declareSubscriptions(String topic, int count) throws Exception {
+        for (int i = 0; i < count; i++) {
+            declareQueue(topic + "-" + i);
+            topology().queueBind(topic + "-" + i, "amq.topic", topic);
+        }
+    }
+
+    void purgeQueues() throws Exception {
+        for (String queue : queues) {
+            topology().queuePurge(queue);
+            recordProgress();
+        }
+    }
+
+    void deleteQueues() throws Exception {
+        for (String queue : queues) {
+            topology().queueDelete(queue);
+            recordProgress();
+        }
+        queues.clear();
+    }
+
+    /** Publishes messages with the IDs 0 to {@code count - 1}, then waits for the confirms or commits. */
+    void publish(ProtocolDriver producer, MessageTemplate template, int count, int bodyBytes) throws Exception {
+        for (int id = 0; id < count; id++) {
+            producer.publish(template, id, bodyBytes);
+            recordProgress();
+        }
+        producer.sync();
+    }
+
+    /** Waits for the next message. */
+    ReceivedMessage receive(ProtocolDriver consumer) throws Exception {
+        ReceivedMessage message;
+        do {
+            message = consumer.receive(RECEIVE_MILLIS);
+        } while (message == null);
+        recordProgress();
+        return message;
+    }
+
+    static void check(boolean condition, String violation) {
+        if (!condition) {
+            throw new IllegalStateException(violation);
+        }
+    }
+
+    @Override
+    public void close() {
+        threads.forEach(Thread::interrupt);
+        drivers.forEach(ProtocolDriver::close);
+    }
+}

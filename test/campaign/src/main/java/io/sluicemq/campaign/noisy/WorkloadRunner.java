@@ -1,0 +1,78 @@
+package io.sluicemq.campaign.noisy;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/**
+ * Runs a workload beside one bystander per protocol and virtual host. Detects crashes, standstills and delays.
+ *
+ * @param maxLatency the limit for a bystander's round trip
+ * @param standstillTimeout the limit for the time in which no client of the workload makes progress
+ */
+record WorkloadRunner(Duration maxLatency, Duration standstillTimeout) {
+
+    private static final int CHECK_MILLIS = 100;
+
+    interface NoisyWorkload {
+        void run(WorkloadClients clients) throws Exception;
+    }
+
+    /**
+     * Returns the bystanders' longest round trip.
+     *
+     * @throws IllegalStateException with the broker's diagnostics if the workload fails; the broker is then killed
+     */
+    Duration run(SmallHeapBroker broker, NoisyWorkload workload) throws IOException, InterruptedException {
+        List<BystanderClient> bystanders = new CopyOnWriteArrayList<>();
+        CountDownLatch done = new CountDownLatch(1);
+        try (WorkloadClients sameHost = new WorkloadClients(broker, SmallHeapBroker.DEFAULT_HOST);
+                WorkloadClients otherHost = new WorkloadClients(broker, SmallHeapBroker.OTHER_HOST);
+                WorkloadClients noisy = new WorkloadClients(broker, SmallHeapBroker.DEFAULT_HOST)) {
+            noisy.start(() -> {
+                for (ClientProtocol protocol : ClientProtocol.values()) {
+                    bystanders.add(new BystanderClient(protocol, sameHost));
+                    bystanders.add(new BystanderClient(protocol, otherHost));
+                }
+                workload.run(noisy);
+                for (BystanderClient bystander : bystanders) {
+                    bystander.finish();
+                }
+                WorkloadClients.check(broker.failedTasks() == 0, "an event loop task threw an exception");
+                done.countDown();
+            });
+            boolean finished;
+            do {
+                finished = done.await(CHECK_MILLIS, TimeUnit.MILLISECONDS);
+                Throwable cause = Stream.of(noisy, sameHost, otherHost).map(WorkloadClients::failure)
+                        .filter(Objects::nonNull).findFirst().orElse(null);
+                String violation = cause != null ? "a client failed: " + cause : findTimeout(bystanders, noisy);
+                if (violation != null) {
+                    String why = broker.why();
+                    String report = (broker.isAlive() ? violation : "the broker exited") + "\nwhy: " + why
+                            + "\nbroker log:\n" + broker.logTail();
+                    // Clients that are blocked in a socket write cannot close while the broker runs.
+                    broker.kill();
+                    throw new IllegalStateException(report, cause);
+                }
+            } while (!finished);
+        }
+        return bystanders.stream().map(BystanderClient::maxLatency).max(Duration::compareTo).orElseThrow();
+    }
+
+    private String findTimeout(List<BystanderClient> bystanders, WorkloadClients noisy) {
+        for (BystanderClient bystander : bystanders) {
+            if (bystander.maxLatency().compareTo(maxLatency) > 0) {
+                return bystander + " waited more than " + maxLatency.toMillis() + " ms";
+            }
+        }
+        return noisy.idleTime().compareTo(standstillTimeout) > 0
+                ? "standstill: no progress for " + standstillTimeout.toSeconds() + " s"
+                : null;
+    }
+}
