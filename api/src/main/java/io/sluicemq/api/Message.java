@@ -256,8 +256,13 @@ public sealed class Message {
     }
 
     /** Sets the reference count. Each holder must call {@link #releaseShare}. */
-    public void share(int holders) {
-        refCount = new RefCount(holders);
+    public void share(RefCount holders) {
+        refCount = holders;
+    }
+
+    /** Returns the argument of {@link #share}, or null. */
+    public @Nullable RefCount holders() {
+        return refCount;
     }
 
     /** Returns whether several queues hold the message, in which case its bytes are counted only once. */

@@ -3,7 +3,7 @@ package io.sluicemq.base;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** A thread-safe reference count for an object shared between event loops. */
-public final class RefCount {
+public class RefCount {
 
     private final AtomicInteger count;
 
@@ -12,12 +12,12 @@ public final class RefCount {
     }
 
     /** Returns the number of references that have not been released. */
-    public int count() {
+    public final int count() {
         return count.get();
     }
 
     /** Releases one reference and returns whether it was the last. */
-    public boolean release() {
+    public final boolean release() {
         return count.decrementAndGet() == 0;
     }
 }

@@ -229,6 +229,12 @@ public final class Journal {
         segment.retain(payloadBytes, records);
     }
 
+    /** Retains a record that may have been released. Returns false if its segment has no live records left. */
+    public boolean tryRetain(long position, long payloadBytes) {
+        JournalSegment segment = segments.find(position);
+        return segment != null && segment.tryRetain(payloadBytes);
+    }
+
     /**
      * Reverses {@link #retain}; the record may be deleted immediately. If a checkpoint may reference the record,
      * release it only after its removal is durable, or a crash could recover a position whose segment is gone.

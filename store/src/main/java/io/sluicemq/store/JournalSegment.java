@@ -37,6 +37,15 @@ final class JournalSegment {
         return retainedBytes.addAndGet(bytes);
     }
 
+    /** Retains one record, unless none is retained and the segment may therefore be deleted. */
+    boolean tryRetain(long bytes) {
+        if (retainedRecords.getAndUpdate(records -> records == 0 ? 0 : records + 1) == 0) {
+            return false;
+        }
+        retainedBytes.addAndGet(bytes);
+        return true;
+    }
+
     long retainedBytes() {
         return retainedBytes.get();
     }

@@ -16,6 +16,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.options.QueueOptions;
@@ -335,7 +336,7 @@ public final class DeadLetterPublisher {
             context.counters.deadLettered++;
             reserved = takeReserved();
             if (targets.length > 1) {
-                message().share(targets.length);
+                message().share(new SharedMessageState(targets));
                 context.memory.charge(message().sizeBytes());
             }
             RoutingResult route = RoutingResult.of(targets);

@@ -133,6 +133,23 @@ public final class BrokerJournal implements JournalListener {
         return append(JournalRecordType.PAGED, message, encodedNames, length, queueIds, published, null);
     }
 
+    /** Pages out a message for one of these queues. The others may join with {@link #tryRetainPaged}. */
+    public long pageOutShared(Message message, long[] queueIds) {
+        long position = pageOut(message, queueIds);
+        if (position >= 0) {
+            long others = queueIds.length - 1L;
+            journal.release(position, lastShare() * others, others);
+        }
+        return position;
+    }
+
+    /** Retains {@link #lastShare} bytes of a shared record; returns false if the record may have been deleted. */
+    public boolean tryRetainPaged(long position, int payloadBytes, int queues) {
+        lastLength = payloadBytes;
+        lastQueues = queues;
+        return journal.tryRetain(position, lastShare());
+    }
+
     /** Releases a paged-out or uncommitted record immediately, which is safe because recovery ignores it. */
     public void releasePaged(long position, int share) {
         if (journal.release(position, share, 1)) {

@@ -13,6 +13,7 @@ import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
@@ -95,7 +96,7 @@ final class PublishHandler {
     private void proceed(
             Message message, RoutingResult route, boolean[] reserved, Completion completion, Producer producer) {
         if (route.size() > 1) {
-            message.share(route.size());
+            message.share(new SharedMessageState(route.targets()));
             context.memory.charge(message.sizeBytes());
         }
         if (route.mustPark(context.journalBackpressure, message.durable())) {

@@ -19,6 +19,7 @@ import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
@@ -497,7 +498,7 @@ public final class LocalTransaction implements Transaction {
                 }
                 publish.message().published(now);
                 if (publish.route.size() > 1) {
-                    publish.message().share(publish.route.size());
+                    publish.message().share(new SharedMessageState(publish.route.targets()));
                     here.memory.charge(publish.sizeBytes());
                 }
             }

@@ -11,6 +11,7 @@ import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.deadletter.DeadLetterPublisher;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
@@ -330,7 +331,9 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
 
         @Override
         public long writeTransient(Message message) {
-            long position = context.journal().pageOut(message, queue.id());
+            long position = message.holders() instanceof SharedMessageState shared
+                    ? shared.pageOut(message, queue.id(), context.journal())
+                    : context.journal().pageOut(message, queue.id());
             return position >= 0 ? position : position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
         }
 

@@ -1,0 +1,40 @@
+package io.sluicemq.broker.eventloop;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.base.RefCount;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.MessageRecord;
+import java.util.Arrays;
+
+/** Counts the queues that hold one message, and lets them page it out to a single record. Used by all their loops. */
+public final class SharedMessageState extends RefCount {
+
+    private record PagedRecord(long position, int payloadBytes) {}
+
+    private final QueueProxy[] targets;
+    /** The race on this field is benign: the value is immutable, and a loop that misses it writes another record. */
+    private PagedRecord paged;
+
+    public SharedMessageState(QueueProxy[] targets) {
+        super(targets.length);
+        this.targets = targets;
+    }
+
+    /** Like {@link BrokerJournal#pageOut(Message, long)}, but reuses the record that another queue has written. */
+    public long pageOut(Message message, long queueId, BrokerJournal journal) {
+        PagedRecord known = paged;
+        if (known != null && journal.tryRetainPaged(known.position, known.payloadBytes, targets.length)) {
+            return known.position;
+        }
+        // A shared record lists all queues for compaction, which would inflate a small message that only one pages out.
+        if (count() == 1 || targets.length > Math.min(MessageRecord.MAX_QUEUES, message.sizeBytes() / Long.BYTES)) {
+            return journal.pageOut(message, queueId);
+        }
+        long[] queueIds = Arrays.stream(targets).mapToLong(target -> target.queue().id()).toArray();
+        long position = journal.pageOutShared(message, queueIds);
+        if (position >= 0) {
+            paged = new PagedRecord(position, journal.lastLength());
+        }
+        return position;
+    }
+}
