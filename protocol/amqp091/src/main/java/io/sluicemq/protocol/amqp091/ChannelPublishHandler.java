@@ -218,8 +218,9 @@ final class ChannelPublishHandler {
         if (needed > body.length) {
             int larger =
                     (int) Math.min(bodyLength, Math.max(needed, Math.max(MAX_PREALLOCATED_BYTES, body.length * 2L)));
-            if (reservation != null && needed > bodyLength / FULL_ALLOCATION_DIVISOR) {
-                larger = bodyLength;
+            if (reservation != null) {
+                int threshold = bodyLength / FULL_ALLOCATION_DIVISOR;
+                larger = needed > threshold ? bodyLength : Math.min(larger, threshold);
             }
             if (reservation == null && !connection.reservePartial(larger - body.length)) {
                 return false;

@@ -73,8 +73,7 @@ final class LargeTransferReservation {
     }
 
     private void pauseReadingIfFull() {
-        if (state != State.WAITING || pausedReading
-                || connection.partialBytes() <= LargeTransferTracker.MAX_WAITING_BYTES) {
+        if (state != State.WAITING || pausedReading || connection.partialBytes() <= tracker.maxWaitingBytes()) {
             return;
         }
         if (tracker.mayPauseReading()) {

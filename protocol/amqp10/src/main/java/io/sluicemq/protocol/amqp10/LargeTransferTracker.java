@@ -63,6 +63,13 @@ final class LargeTransferTracker {
         }
     }
 
+    /** The fair share applies only to a single message, for which exceeding it pauses reading and detaches no link. */
+    long maxWaitingBytes() {
+        return granted == 0 && waiting.size() == 1
+                ? Math.min(MAX_WAITING_BYTES, connection.client().fairShareBytes())
+                : MAX_WAITING_BYTES;
+    }
+
     /** Pausing is safe only if no message on this connection holds a reservation. */
     boolean mayPauseReading() {
         return granted == 0;

@@ -62,8 +62,10 @@ public final class TransferAssembler {
     private void addToBody(byte[] from, int offset, int count, long max) {
         int needed = bodyLength + count;
         if (needed > body.length) {
-            boolean preallocate = announced >= needed && announced <= max && needed > announced / PREALLOCATION_RATIO;
-            body = Arrays.copyOf(body, preallocate ? (int) announced : grown(body.length, needed, max));
+            // Doubling stops at the threshold, so that the old array is small when the full one is allocated.
+            boolean known = announced >= needed && announced <= max;
+            long limit = known ? announced / PREALLOCATION_RATIO : max;
+            body = Arrays.copyOf(body, known && needed > limit ? (int) announced : grown(body.length, needed, limit));
         }
         System.arraycopy(from, offset, body, bodyLength, count);
         bodyLength = needed;
