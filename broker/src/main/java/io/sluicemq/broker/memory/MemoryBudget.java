@@ -251,19 +251,42 @@ public final class MemoryBudget {
         });
     }
 
-    /** Releases granted memory, which is now free or charged to the message. */
+    /**
+     * Releases granted memory, which is now free or charged to the message. The release passes through every loop,
+     * so that it arrives after the charge of a message that is still in flight to its queue.
+     */
     void release(Loop here, long bytes) {
-        here.send(home, () -> {
-            reservedBytes -= bytes;
-            grantNext();
-        });
+        int[] pendingLoops = {loops.size()};
+        Runnable onPassed = () -> {
+            if (--pendingLoops[0] == 0) {
+                reservedBytes -= bytes;
+                unsent.startReads();
+                grantNext();
+            }
+        };
+        for (LoopMemoryTracker memory : loops) {
+            here.send(memory.loop, () -> memory.loop.send(home, onPassed));
+        }
+    }
+
+    /** Whether a journal read must wait for incoming messages. A slow publisher does not delay smaller reads. */
+    boolean delaysRead(long bytes) {
+        return reservedBytes > 0 && bytes > budgetBytes / 8 && exceedsOvershoot(bytes);
+    }
+
+    private boolean exceedsOvershoot(long bytes) {
+        return usedBytes + reservedBytes + unsent.hugeReadBytes() + bytes - budgetBytes / 2 > budgetBytes;
     }
 
     /** Grants up to half the budget in total (the free part of it while memory is low), or a single larger reservation. */
-    private void grantNext() {
+    void grantNext() {
         while (usedBytes <= budgetBytes && !waiting.isEmpty()) {
             MemoryReservation next = waiting.peek();
             if (reservedBytes > 0 && reservedBytes + next.bytes() > (low ? budgetBytes - usedBytes : budgetBytes / 2)) {
+                return;
+            }
+            boolean willShrink = unsent.hugeReadBytes() > 0 || isExceededByLargeMessages();
+            if ((willShrink && exceedsOvershoot(next.bytes())) || unsent.isDelayedByReservations()) {
                 return;
             }
             waiting.poll();
