@@ -83,6 +83,7 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     private final CrossLoopReadThrottle readThrottle;
     private final SuspendedProducerLinks suspendedLinks = new SuspendedProducerLinks(this);
     private final DetachedTermini detachedTermini = new DetachedTermini(this);
+    private final AlarmReadThrottle alarmThrottle = new AlarmReadThrottle(this);
     private final LargeTransferTracker largeMessages = new LargeTransferTracker(this);
     private final LinkNameIndex linkNames = new LinkNameIndex();
     private final Amqp10MessageParser reader = new Amqp10MessageParser();
@@ -511,6 +512,14 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         addLinkBytes(-bytes);
     }
 
+    AlarmReadThrottle alarmThrottle() {
+        return alarmThrottle;
+    }
+
+    boolean hasConsumers() {
+        return Arrays.stream(sessions).anyMatch(session -> session != null && session.hasConsumers());
+    }
+
     void onPublished() {
         readThrottle.onPublished();
     }
@@ -594,6 +603,7 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     public void onResourceAlarmCleared() {
         resourcesLow = false;
         alarmReason = "";
+        alarmThrottle.onAlarmCleared();
         for (Amqp10Session session : sessions.clone()) {
             if (session != null) {
                 session.replenishCredit();

@@ -378,6 +378,10 @@ final class Amqp10Session {
         windowPauses++;
     }
 
+    boolean hasConsumers() {
+        return links.values().stream().anyMatch(ConsumerLink.class::isInstance);
+    }
+
     void resumeWindow() {
         windowPauses--;
         openWindow();

@@ -62,6 +62,7 @@ final class LargeTransferReservation {
         timeout = connection.loop().schedule(
                 BASE_TIMEOUT_NANOS + TimeUnit.SECONDS.toNanos(bytes / MIN_BYTES_PER_SECOND), this::onTimeout);
         tracker.onGranted(this);
+        connection.alarmThrottle().resume();
         resume();
     }
 

@@ -593,6 +593,10 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         Message message =
                 incoming.toMessage(to.exchange(), key, client, connection().loop().currentTimeMillis());
         credit.estimate(message.sizeBytes());
+        // Reserved memory is bounded already, and its message must be able to finish arriving.
+        if (credit.isBlockedByAlarm() && connection().largeMessages().mayPauseReading()) {
+            connection().alarmThrottle().onReceived(message.sizeBytes());
+        }
         int reached;
         if (transaction != null) {
             reached = transaction.publish(message, credit.producer());

@@ -79,6 +79,10 @@ final class ProducerLinkCredit {
                 && ((credits != null && credits.isLimited()) || connection().client().isResourceAlarmActive());
     }
 
+    boolean isBlockedByAlarm() {
+        return connection().resourcesLow() && (credits == null || credits.isBlockedByAlarm());
+    }
+
     private int targetCredit() {
         int byBytes = connection().options().windowBytes() / Math.max(1, estimateBytes);
         return Math.max(1, Math.min(connection().options().windowMessages(), byBytes));
@@ -89,7 +93,7 @@ final class ProducerLinkCredit {
         if (!link.canGrantCredit() || throttled) {
             return;
         }
-        if (connection().resourcesLow() && (credits == null || credits.isBlockedByAlarm())) {
+        if (isBlockedByAlarm()) {
             // Credit counts messages of any size, so the unused credit of blocked links could exhaust memory.
             revoke(credit);
             if (credits == null) {
