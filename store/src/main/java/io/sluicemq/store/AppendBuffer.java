@@ -1,9 +1,11 @@
 package io.sluicemq.store;
 
+import java.lang.foreign.Arena;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * An in-memory range of the journal. Any thread claims space with one atomic add; only the writer consumes complete
@@ -43,6 +45,11 @@ final class AppendBuffer {
     /** Set when the memory is recycled and may hold other records. */
     volatile boolean reused;
 
+    /** Owns the memory of an oversized record; null for pooled memory. */
+    private Arena arena;
+    /** The users of {@link #arena}: the appending thread, the writer and any readers. */
+    private final AtomicInteger users = new AtomicInteger(2);
+
     /** @param firstClaim size of the record already claimed at offset 0, or 0 */
     AppendBuffer(int slot, ByteBuffer memory, JournalSegment segment, long base, int capacity, int firstClaim) {
         this.slot = slot;
@@ -51,6 +58,30 @@ final class AppendBuffer {
         this.base = base;
         this.capacity = capacity;
         this.claimed = firstClaim;
+    }
+
+    /**
+     * Creates a buffer for one oversized record. It is freed explicitly, because buffers that await garbage collection
+     * would exhaust direct memory. The appending thread and the writer must each call {@link #release}.
+     */
+    @SuppressWarnings("MustBeClosedChecker") // the last release closes the arena
+    static AppendBuffer oversized(JournalSegment segment, long base, int bytes) {
+        Arena arena = Arena.ofShared();
+        ByteBuffer memory = arena.allocate(bytes, JournalRecordFormat.ALIGNMENT).asByteBuffer();
+        AppendBuffer buffer = new AppendBuffer(-1, memory.order(ByteOrder.LITTLE_ENDIAN), segment, base, bytes, bytes);
+        buffer.arena = arena;
+        return buffer;
+    }
+
+    /** Keeps the memory allocated until {@link #release}; returns false if it has been freed. */
+    boolean tryRetain() {
+        return slot >= 0 || users.getAndUpdate(count -> count == 0 ? 0 : count + 1) > 0;
+    }
+
+    void release() {
+        if (slot < 0 && users.decrementAndGet() == 0) {
+            arena.close();
+        }
     }
 
     /** Zeroed memory, aligned so that a length can be written atomically. */

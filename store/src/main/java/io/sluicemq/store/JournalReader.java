@@ -240,11 +240,14 @@ final class JournalReader implements JournalWorkerScheduler.Step {
             if (position < buffer.base || offset >= buffer.claimedBytes()) {
                 continue;
             }
-            int length = JournalRecordFormat.lengthAcquire(buffer.memory, offset);
-            if (length < JournalRecordFormat.HEADER_BYTES || length > buffer.capacity - offset) {
+            if (!buffer.tryRetain()) {
                 return false;
             }
             try (Arena arena = Arena.ofConfined()) {
+                int length = JournalRecordFormat.lengthAcquire(buffer.memory, offset);
+                if (length < JournalRecordFormat.HEADER_BYTES || length > buffer.capacity - offset) {
+                    return false;
+                }
                 ByteBuffer copy = arena.allocate(length, Long.BYTES).asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
                 copy.put(0, buffer.memory, offset, length);
                 VarHandle.acquireFence();
@@ -254,6 +257,8 @@ final class JournalReader implements JournalWorkerScheduler.Step {
                 }
                 deliver(copy, 0, length, position, request);
                 return true;
+            } finally {
+                buffer.release();
             }
         }
         return false;

@@ -139,7 +139,7 @@ final class JournalTail {
             }
             boolean done = false;
             try {
-                AppendBuffer own = new AppendBuffer(-1, AppendBuffer.allocate(bytes), segment, base, bytes, bytes);
+                AppendBuffer own = AppendBuffer.oversized(segment, base, bytes);
                 done = true;
                 return own;
             } finally {

@@ -203,6 +203,7 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
                 written = buffer.base + end;
                 wrote = true;
                 if (buffer.slot < 0 && end == buffer.capacity) {
+                    buffer.release();
                     tail.onOversizedWritten(); // before rotating: the next record may be oversized too
                 }
             }
@@ -290,6 +291,11 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
     }
 
     private long terminate() {
+        for (AppendBuffer each = buffer; each != null; each = each.next) {
+            if (each.base >= written) {
+                each.release(); // unwritten after a failure
+            }
+        }
         if (file != null) {
             try {
                 file.close();

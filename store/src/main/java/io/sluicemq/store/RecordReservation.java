@@ -45,6 +45,7 @@ final class RecordReservation {
         long position = buffer.base + offset;
         JournalRecordFormat.complete(view, offset, payloadBytes, type, position, Math.min(synced, position), journalId,
                 crc);
+        buffer.release();
         buffer = null;
         view = null;
     }
