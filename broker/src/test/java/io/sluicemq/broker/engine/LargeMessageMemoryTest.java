@@ -78,6 +78,18 @@ class LargeMessageMemoryTest {
     }
 
     @Test
+    void shouldDelayAReservationThatWouldOvershootBesideLargeMessages() {
+        client.publishes(message("", "large", "x".repeat(9 * MIB)));
+        boolean[] granted = {false};
+
+        client.does(() -> client.client.reserve(9 * MIB, () -> granted[0] = true));
+        assertThat(granted[0]).isFalse();
+
+        purge("large");
+        assertThat(granted[0]).isTrue();
+    }
+
+    @Test
     void shouldBlockForTooManyLargeMessages() {
         for (int i = 0; i < 5; i++) {
             assertThat(client.lowCalls).isZero();

@@ -197,6 +197,24 @@ class TransientPagingTest {
     }
 
     @Test
+    void shouldPageOutAMessageOnceForAllItsQueues() {
+        List<String> queues = IntStream.range(0, 10).mapToObj(i -> "q" + i).toList();
+        for (String queue : queues) {
+            producer.declares(queue, Map.of());
+            producer.binds("amq.fanout", queue);
+            limits(queue, -1, 0);
+        }
+        long start = broker.log().end();
+
+        texts(0, 100).forEach(text -> producer.publishes(message("amq.fanout", "", text)));
+
+        assertThat(broker.retainedRecords()).isEqualTo(990);
+        assertThat(broker.log().end() - start).isLessThan(2 * bytes(100));
+        queues.forEach(queue -> assertThat(drains(taker, queue, 7).texts()).isEqualTo(texts(0, 100)));
+        assertNothingIsLeft();
+    }
+
+    @Test
     void shouldCountSharedMessagesOnceUntilReleased() {
         for (String queue : List.of("a", "b", "c")) {
             producer.declares(queue, Map.of());

@@ -131,6 +131,35 @@ class LargeTransferTest {
         consume("q");
     }
 
+    @Test
+    void shouldShareTheMemoryForWaitingMessagesBetweenConnections() {
+        for (int i = 0; i < 16; i++) {
+            connect().attachSender(0, "q");
+        }
+        for (Amqp10TestPeer peer : peers) {
+            begin(peer, 0, 0, 30 * MIB);
+            more(peer, 0, MIB);
+        }
+
+        assertThat(peers).filteredOn(peer -> peer.wire.paused).hasSize(15);
+    }
+
+    @Test
+    void shouldPauseReadingWhileAPeerSpendsRevokedCreditDuringAnAlarm() {
+        Amqp10TestPeer sender = connect();
+        assertThat(sender.attachSender(0, "q")).isGreaterThan(80);
+        for (int id = 0; id < 80 && !sender.wire.paused; id++) {
+            begin(sender, 0, id, 1_000_000);
+            more(sender, 0, 1_000_000);
+            last(sender, 0);
+        }
+        assertThat(lab.counters().messageBytes()).isLessThan(64 * MIB);
+
+        lab.deleteQueue("q");
+
+        assertThat(sender.wire.paused).isFalse();
+    }
+
     /** Only the waiting session is paused, so a compliant peer can use its other sessions. */
     @Test
     void shouldNotOpenTheWindowOfASessionWhoseMessageWaits() {
