@@ -222,6 +222,15 @@ groups:
           runbook: >-
             An application has a wrong password, or a brute-force attack is in progress. Log event SMQ7001 has the
             source address.
+      - alert: SluiceMQMessagesQuarantined
+        expr: sluicemq_messages_quarantined_total > 0
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value | humanize }} corrupt messages were removed from their queues since startup"
+          runbook: >-
+            Check the disk. Log event SMQ5105 names the queues, and the quarantine directory keeps the segments.
       - alert: SluiceMQConnectionsRefused
         expr: sum by (job, instance, listener) (increase(sluicemq_listener_refused_total[10m])) > 0
         for: 0m

@@ -1,6 +1,7 @@
 package io.sluicemq.dist;
 
 import io.sluicemq.server.DataDirectoryInspector;
+import io.sluicemq.server.data.DataDirectoryRepair;
 import java.nio.file.Path;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
@@ -11,16 +12,16 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.TypeConversionException;
 
-/** {@code sluicemq journal verify} and {@code dump}: read-only inspection of a stopped broker's journal. */
+/** {@code sluicemq journal verify}, {@code dump} and {@code repair}: tools for a stopped broker's journal. */
 @Command(
         name = "journal",
         mixinStandardHelpOptions = true,
-        description = "Inspect the journal of a stopped broker.",
+        description = "Inspect or repair the journal of a stopped broker.",
         synopsisSubcommandLabel = "COMMAND",
         footer = {
             "",
             "DIR is the broker's data directory or a directory of .log segment files.",
-            "The directory is not modified. A broker cannot start on it while the command runs.",
+            "Only repair modifies it. A broker cannot start on it while the command runs.",
             "",
             "  sluicemq journal verify data",
             "  sluicemq journal dump data --from 0x4000000",
@@ -34,7 +35,7 @@ final class JournalCommand implements Runnable {
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "missing command: verify or dump");
+        throw new ParameterException(spec.commandLine(), "missing command: verify, dump or repair");
     }
 
     @Command(
@@ -78,6 +79,31 @@ final class JournalCommand implements Runnable {
                     description = "Also print each record's payload in hexadecimal.") boolean payload) {
         return DataDirectoryInspector.dump(
                 dir, from, payload, spec.commandLine().getOut(), spec.commandLine().getErr());
+    }
+
+    @Command(
+            name = "repair",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Salvage every intact record and list the losses.",
+            footer = {
+                "",
+                "Run it as the broker's user. The original files are kept in DIR/repair-N.",
+                "Exit codes: 0 intact, repaired or repairable, 1 failed, 2 no readable journal.",
+                "",
+                "  sluicemq journal repair data --dry-run",
+                "  sluicemq journal repair data"
+            })
+    int repair(
+            @Parameters(paramLabel = "DIR", description = "Data directory.") Path dir,
+            @Option(names = "--dry-run", description = "List the losses without changing anything.") boolean dryRun,
+            @Option(
+                            names = "--vhost",
+                            paramLabel = "NAME",
+                            description = "Virtual host for lost+found queues (default: the only one in use, or /).")
+                    String virtualHost) {
+        return DataDirectoryRepair.run(
+                dir, dryRun, virtualHost, spec.commandLine().getOut(), spec.commandLine().getErr());
     }
 
     /** Does not treat a leading zero as octal, because segment names are zero-padded. */

@@ -62,7 +62,7 @@ public final class Main implements Runnable {
     private static final List<String> COMMANDS = List.of(
             "serve", "user", "status", "get", "describe", "top", "why", "declare", "delete", "send",
             "receive", "browse", "purge", "move", "retry", "pause", "resume", "close", "limit", "link", "reload",
-            "bench", "config", "journal", "aot-cache", "completion", "help", "version");
+            "bench", "config", "backup", "journal", "aot-cache", "completion", "help", "version");
 
     /** Commands that need all other commands loaded. */
     private static final Set<String> NEED_ALL_COMMANDS = Set.of("completion", "help");
@@ -145,6 +145,7 @@ public final class Main implements Runnable {
             case "reload" -> new ReloadCommand();
             case "bench" -> new BenchCommand();
             case "config" -> new ConfigCommand();
+            case "backup" -> new BackupCommand();
             case "journal" -> new JournalCommand();
             case "aot-cache" -> new AotCacheCommand();
             case "completion" -> new ShellCompletionCommand();

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Runs {@code sluicemq journal} from the built archive on the golden journal of format 1. */
 class JournalCommandIT {
 
-    private static final Path GOLDEN = Path.of("../store/src/test/resources/io/sluicemq/store/format-1.zip");
+    private static final Path GOLDEN = Path.of("../test/crash/src/test/resources/io/sluicemq/crash/folder-1.zip");
     private static final String FIRST_SEGMENT = "0000000000000000.log";
 
     @TempDir
@@ -45,9 +45,9 @@ class JournalCommandIT {
         assertThat(verified.out()).endsWith("intact").anyMatch(line -> line.startsWith(FIRST_SEGMENT + ": "));
         assertThat(verified.err()).isEmpty();
 
-        ScriptRunner.Result dumped = run("journal", "dump", log.toString(), "--from", "0x1000", "--payload");
+        ScriptRunner.Result dumped = run("journal", "dump", log.toString(), "--from", "0x1020", "--payload");
         assertThat(dumped.exitCode()).isZero();
-        assertThat(dumped.out().getFirst()).matches("4096 type 1, 5 bytes, .*: 6669727374");
+        assertThat(dumped.out().getFirst()).matches("4128 type 5, 96 bytes, .*: 01010000000000000001012f04616765640319782d646561642d6c65747465722d726f7574696e672d6b65790b066772617665730d782d6d6573736167652d74746c05e803000016782d646561642d6c65747465722d65786368616e67650b00");
         assertThat(dumped.out()).endsWith("intact");
     }
 
@@ -55,7 +55,7 @@ class JournalCommandIT {
     void shouldExitWithOneForCorruption() throws Exception {
         Path segment = unpackGolden().resolve(FIRST_SEGMENT);
         byte[] bytes = Files.readAllBytes(segment);
-        bytes[4096 + 14] ^= 1;
+        bytes[4096 + 5] ^= 1;
         Files.write(segment, bytes);
 
         ScriptRunner.Result result = run("journal", "verify", data.toString());
@@ -64,6 +64,11 @@ class JournalCommandIT {
         assertThat(result.out())
                 .anyMatch(line -> line.startsWith("CORRUPT " + FIRST_SEGMENT + " at offset 4096: "))
                 .endsWith("1 corrupt");
+
+        assertThat(run("journal", "repair", data.toString(), "--dry-run").out()).endsWith("Dry run: nothing was changed.");
+        assertThat(segment).hasBinaryContent(bytes);
+        assertThat(run("journal", "repair", data.toString()).exitCode()).isZero();
+        assertThat(data.resolve("repair-1").resolve(FIRST_SEGMENT)).hasBinaryContent(bytes);
     }
 
     @Test
@@ -105,7 +110,7 @@ class JournalCommandIT {
         try (InputStream in = Files.newInputStream(GOLDEN);
                 ZipInputStream zip = new ZipInputStream(in)) {
             for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
-                Files.write(log.resolve(Path.of(entry.getName()).getFileName()), zip.readAllBytes());
+                Files.write(data.resolve(entry.getName()), zip.readAllBytes());
             }
         }
         return log;

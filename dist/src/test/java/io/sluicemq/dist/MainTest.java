@@ -116,7 +116,7 @@ class MainTest {
         assertThat(run("journal", "verify")).isEqualTo(2);
         assertThat(err.toString().lines())
                 .containsExactly(
-                        "sluicemq journal: missing command: verify or dump",
+                        "sluicemq journal: missing command: verify, dump or repair",
                         "Run 'sluicemq journal --help' for the commands.",
                         "sluicemq journal verify: DIR is missing",
                         "Run 'sluicemq journal verify --help' for the options.");

@@ -3,6 +3,7 @@ package io.sluicemq.server;
 import io.sluicemq.api.Protocol;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
+import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.broker.config.BrokerConfig;
@@ -27,6 +28,7 @@ import io.sluicemq.server.config.TlsConfig;
 import io.sluicemq.server.data.DataDirectory;
 import io.sluicemq.server.data.DataDirectoryException;
 import io.sluicemq.server.data.JournalLoader;
+import io.sluicemq.server.data.SegmentQuarantine;
 import io.sluicemq.server.users.UserRegistry;
 import io.sluicemq.store.JournalState;
 import io.sluicemq.transport.ListenException;
@@ -76,9 +78,10 @@ final class BrokerRuntime {
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final CompletableFuture<String> failure = new CompletableFuture<>();
     private final Map<String, TcpListener> listeners = new LinkedHashMap<>();
-    /** Null for an in-memory broker, as are the next two fields. */
+    /** Null for an in-memory broker, as are the next three fields. */
     private DataDirectory data;
     private RecoveredBrokerState store;
+    private SegmentQuarantine quarantine;
     private AdminSocket admin;
     private NettyLoopGroup loops;
     private BrokerEngine engine;
@@ -161,6 +164,7 @@ final class BrokerRuntime {
         try {
             data = DataDirectory.open(config.data());
             store = JournalLoader.open(data, config.storage(), config.virtualHosts(), config.limits());
+            quarantine = SegmentQuarantine.watch(data, store.journal());
         } catch (DataDirectoryException e) {
             throw new StartupException(e.getMessage() + (e.isInUse() ? " (choose another with --data)" : ""), e);
         }
@@ -302,6 +306,10 @@ final class BrokerRuntime {
 
     CompletableFuture<String> failure() {
         return failure.copy();
+    }
+
+    List<StorageWarning> storageWarnings() {
+        return quarantine == null ? List.of() : quarantine.warnings();
     }
 
     long failedTasks() {

@@ -1,6 +1,8 @@
 package io.sluicemq.server;
 
 import io.sluicemq.broker.journal.JournalRecordFormatter;
+import io.sluicemq.broker.recovery.JournalReplayer;
+import io.sluicemq.server.data.DataDirectory;
 import io.sluicemq.server.data.DataDirectoryException;
 import io.sluicemq.server.data.DataDirectoryReadLock;
 import io.sluicemq.store.JournalInspector;
@@ -22,7 +24,7 @@ public final class DataDirectoryInspector {
     /** No readable journal was found. */
     public static final int EXIT_UNUSABLE = 2;
 
-    private static final String JOURNAL_DIRECTORY = "log";
+    private static final String JOURNAL_DIRECTORY = DataDirectory.JOURNAL_DIRECTORY;
 
     private static final int OUT_BUFFER_CHARS = 64 << 10;
 
@@ -40,7 +42,7 @@ public final class DataDirectoryInspector {
      * @return {@link #EXIT_INTACT}, {@link #EXIT_CORRUPT} or {@link #EXIT_UNUSABLE}
      */
     public static int verify(Path dir, PrintWriter out, PrintWriter err) {
-        return run(dir, JournalInspector::verify, out, err);
+        return run(dir, (journal, to) -> JournalInspector.verify(journal, new JournalReplayer(), to), out, err);
     }
 
     /**
@@ -73,11 +75,18 @@ public final class DataDirectoryInspector {
         if (!Files.isDirectory(dir)) {
             throw new IOException("no such data directory: " + dir);
         }
+        Path journal = dir.resolve(JOURNAL_DIRECTORY);
+        if (Files.isDirectory(journal) && DataDirectory.isFormatFileLost(dir)) {
+            scanJournal(journal, scan, out);
+            out.println("CORRUPT sluicemq.format: missing or invalid");
+            out.flush();
+            return false;
+        }
         if (DataDirectoryReadLock.isDataDirectory(dir)) {
             return scanLocked(dir, Path.of(JOURNAL_DIRECTORY), scan, out);
         }
         if (!JournalInspector.hasSegments(dir)) {
-            return scanJournal(dir.resolve(JOURNAL_DIRECTORY), scan, out);
+            return scanJournal(journal, scan, out);
         }
         Path real = dir.toRealPath();
         Path parent = real.getParent();

@@ -15,6 +15,7 @@ import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.link.LinkAdmin;
+import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserView;
@@ -100,6 +101,11 @@ final class LocalServerAdmin implements ServerAdmin {
     @Override
     public List<NotReadyReason> notReadyReasons() {
         return broker.isStopped() ? List.of(NotReadyReason.STOPPING) : metrics.notReadyReasons();
+    }
+
+    @Override
+    public List<StorageWarning> storageWarnings() {
+        return broker.storageWarnings();
     }
 
     @Override

@@ -23,6 +23,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -54,6 +55,7 @@ class DataDirectoryInspectorIT {
         try (TestJournal records = new TestJournal(journal)) {
             first = records.append("first");
             second = records.append("second");
+            records.checkpoint(); // so that recovery need not decode them
         }
     }
 
@@ -83,11 +85,23 @@ class DataDirectoryInspectorIT {
     @Test
     void shouldAcceptSegmentDirectory() throws Exception {
         Path copy = Files.createDirectory(temp.resolve("copy"));
-        Files.copy(journal.resolve(FIRST_SEGMENT), copy.resolve(FIRST_SEGMENT));
+        for (Path file : contents(journal).keySet()) {
+            Files.copy(file, copy.resolve(file.getFileName()));
+        }
 
         assertThat(verify(journal)).isZero();
         assertThat(verify(copy)).isZero();
         assertThat(err.toString()).isEmpty();
+    }
+
+    @Test
+    void shouldReportRecordsThatTheBrokerCannotDecode() throws IOException {
+        try (TestJournal records = new TestJournal(journal)) {
+            records.append("third");
+        }
+
+        assertThat(verify(data)).isEqualTo(1);
+        assertThat(out.toString()).contains("UNSUPPORTED cannot decode journal record");
     }
 
     @Test
@@ -195,6 +209,11 @@ class DataDirectoryInspectorIT {
                 port.commit(1);
                 return position;
             });
+        }
+
+        void checkpoint() {
+            journal.beginCheckpoint(journal.end()).commit(loop, failure -> {});
+            Awaitility.await().until(() -> !journal.isCheckpointing());
         }
 
         @Override

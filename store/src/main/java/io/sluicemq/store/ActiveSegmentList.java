@@ -2,6 +2,7 @@ package io.sluicemq.store;
 
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 
 /** The segments in use, sorted by position. Copy-on-write, so lookups from any thread are lock-free. */
 final class ActiveSegmentList {
@@ -29,6 +30,29 @@ final class ActiveSegmentList {
             }
         }
         return null;
+    }
+
+    /**
+     * Returns the start of the segment that should contain the position, even if it is missing or truncated. Where
+     * adjacent segments are absent, assumes that they had the median size. The list must not be empty.
+     */
+    long expectedStart(long position) {
+        JournalSegment[] all = all();
+        long size = Stream.of(all).mapToLong(JournalSegment::sizeBytes).sorted().toArray()[all.length / 2];
+        JournalSegment previous = new JournalSegment(0, 0);
+        long boundary = all[all.length - 1].start;
+        for (JournalSegment each : all) {
+            if (each.start > position) {
+                boundary = each.start;
+                break;
+            }
+            previous = each;
+        }
+        long start = position - Math.floorMod(position - boundary, size);
+        boolean inPrevious = position < previous.end
+                || start <= previous.start
+                || start < previous.end && previous.end % SegmentHeader.BYTES != 0;
+        return inPrevious ? previous.start : Math.max(start, previous.end);
     }
 
     /** The segment must follow all existing ones. */

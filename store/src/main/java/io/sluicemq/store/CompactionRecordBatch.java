@@ -8,7 +8,7 @@ import java.nio.ByteBuffer;
  */
 public final class CompactionRecordBatch {
 
-    /** A record at its current position. The payload is little-endian and valid until the batch completes. */
+    /** A record at its current position, with at most the first MiB of its little-endian payload. */
     public record Candidate(long position, int type, ByteBuffer payload) {}
 
     private final Candidate[] records;

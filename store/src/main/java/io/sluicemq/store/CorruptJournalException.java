@@ -13,10 +13,15 @@ public final class CorruptJournalException extends IOException {
 
     CorruptJournalException(String directory, String file, long offset, String detail) {
         super("the journal in " + directory + " is corrupt: " + file + " at offset " + offset + ": " + detail
-                + "; inspect it with 'sluicemq journal verify " + directory + "'");
+                + remedy(directory));
         this.file = file;
         this.offset = offset;
         this.detail = detail;
+    }
+
+    static String remedy(String directory) {
+        return "; inspect it with 'sluicemq journal verify " + directory
+                + "', then restore a backup or run 'sluicemq journal repair " + directory + "'";
     }
 
     /** The name of the corrupt or missing file. */

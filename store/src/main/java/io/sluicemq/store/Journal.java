@@ -14,6 +14,7 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -55,6 +56,8 @@ public final class Journal {
     private final Map<LogEvent, LogRateLimiter> logLimiters = new ConcurrentHashMap<>();
     private final AtomicReference<JournalState> state = new AtomicReference<>(JournalState.OPEN);
     private volatile long durable;
+    private volatile boolean housekeeperAwaitsSync;
+    private volatile Consumer<IOException> readFailureListener = failure -> {};
     private JournalCompactor compactor;
     /** This field and the next two are confined to the housekeeping thread. */
     private boolean fullLogged;
@@ -118,6 +121,11 @@ public final class Journal {
                     "Truncated {} bytes of incomplete journal writes at offset {} of {} in {}", report.truncatedBytes(),
                     report.truncatedOffset(), report.truncatedFile(), disk.location());
         }
+        if (report.shortenedFile() != null) {
+            LogEvent.SEGMENT_SHORTENED.log(LOG,
+                    "Journal segment {} in {} is shorter than allocated; any records after position {} are lost",
+                    report.shortenedFile(), disk.location(), report.end());
+        }
         recovery.prepare(options, newId);
         return new Journal(disk, options, workers, recovery);
     }
@@ -152,6 +160,14 @@ public final class Journal {
             throw new IllegalStateException("the journal is already started");
         }
         return readers.getFirst().peek(position);
+    }
+
+    /**
+     * Sets the listener for corrupt or unreadable segments. It runs on a journal thread, before the reader learns of
+     * the failure and while the segment cannot be deleted. It may block.
+     */
+    public void setReadFailureListener(Consumer<IOException> listener) {
+        readFailureListener = listener;
     }
 
     /**
@@ -239,7 +255,7 @@ public final class Journal {
      * Reverses {@link #retain}; the record may be deleted immediately. If a checkpoint may reference the record,
      * release it only after its removal is durable, or a crash could recover a position whose segment is gone.
      *
-     * @return whether the segment has no live records left
+     * @return whether space may have become reclaimable; see {@link #bytesAwaitingCheckpoint}
      */
     public boolean release(long position, long payloadBytes, long records) {
         JournalSegment segment = segments.find(position);
@@ -249,11 +265,16 @@ public final class Journal {
         long left = segment.retain(-payloadBytes, -records);
         double sparse = options.compactionThreshold() * segment.sizeBytes();
         boolean isSparseNow = left < sparse && left + payloadBytes >= sparse;
-        boolean isEmptyNow = segment.retainedRecords() == 0;
-        if ((isSparseNow || isEmptyNow) && housekeeperWorker != null) {
-            housekeeperWorker.wake();
+        boolean reclaimable = segment.retainedRecords() == 0
+                || isFull() && left / SegmentHeader.BYTES != (left + payloadBytes) / SegmentHeader.BYTES;
+        if (isSparseNow || reclaimable) {
+            wakeHousekeeper();
         }
-        return isEmptyNow;
+        return reclaimable;
+    }
+
+    boolean isFull() {
+        return state.get().kind() == JournalState.Kind.FULL;
     }
 
     public boolean contains(long position) {
@@ -290,13 +311,18 @@ public final class Journal {
         return uses;
     }
 
-    /** The size of segments that have no live records but are not yet covered by the older checkpoint. */
+    /**
+     * The size of segments that can be reclaimed once the older checkpoint covers them: those without live records and,
+     * while the journal is full, those worth compacting.
+     */
     public long bytesAwaitingCheckpoint() {
         long replayStart = checkpointer.replayStart();
         long end = end();
         long bytes = 0;
         for (JournalSegment segment : segments.all()) {
-            if (segment.end > replayStart && segment.end <= end && segment.isIdle()) {
+            boolean reclaimable = segment.isIdle()
+                    || isFull() && compactor != null && CompactionPolicy.gainBytes(segment) > 0;
+            if (segment.end > replayStart && segment.end <= end && reclaimable) {
                 bytes += segment.sizeBytes();
             }
         }
@@ -351,6 +377,20 @@ public final class Journal {
         wakeWriter();
     }
 
+    /** Returns whether the position is synced. If not, requests a sync, after which the housekeeper is woken. */
+    boolean syncForHousekeeper(long position) {
+        housekeeperAwaitsSync = true;
+        if (synced() >= position) {
+            return true;
+        }
+        requestSync(position);
+        return false;
+    }
+
+    void onReadFailed(IOException failure) {
+        readFailureListener.accept(failure);
+    }
+
     void wakeWriter() {
         JournalWorkerScheduler.Worker worker = writerWorker;
         if (worker != null) {
@@ -380,7 +420,8 @@ public final class Journal {
         if (checkpointer.isBusy()) {
             checkpointWorker.wake();
         }
-        if (compactor != null && compactor.unapplied() < position) {
+        if (housekeeperAwaitsSync) {
+            housekeeperAwaitsSync = false;
             wakeHousekeeper();
         }
     }

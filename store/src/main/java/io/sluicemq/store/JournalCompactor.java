@@ -1,12 +1,15 @@
 package io.sluicemq.store;
 
+import io.sluicemq.base.LogEvent;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
+import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 
 /**
  * Compacts sparse segments: asks the listener which records are live, copies them to the tail and reports their new
@@ -24,6 +27,9 @@ final class JournalCompactor {
     private static final int SCAN_FACTOR = 16;
     private static final long RETRY_NANOS = 10_000_000;
 
+    /** On a full disk, dense segments leave this fraction of a segment for acknowledgements. */
+    private static final int RESERVE_DIVISOR = 16;
+
     private enum Phase {
         SELECT, SCAN, AWAIT_CANDIDATES, COPY, SYNC, AWAIT_APPLIED
     }
@@ -35,6 +41,7 @@ final class JournalCompactor {
     private final JournalOptions options;
     private final CompactionListener listener;
     private final Runnable wake;
+    private final CompactionPolicy policy;
     private final RecordReservation claim = new RecordReservation();
     private volatile long unapplied = Long.MAX_VALUE;
 
@@ -44,6 +51,10 @@ final class JournalCompactor {
     private JournalSegment segment;
     private DiskFile file;
     private SegmentScanner scanner;
+    /** Owns the scanner's buffer while it holds a large record, for which the heap has no budget. */
+    private Arena arena;
+    /** The complete payloads of the candidates. */
+    private final List<ByteBuffer> payloads = new ArrayList<>();
     /** Whether the segment's last record has been read. */
     private boolean sealed;
     private CompactionRecordBatch candidates;
@@ -54,7 +65,7 @@ final class JournalCompactor {
     private int moveCount;
     private long copiesEnd;
     private RecordRelocations moves;
-    private final java.util.Map<JournalSegment, Long> retainedAfterScan = new java.util.HashMap<>();
+    private boolean diskExhausted;
     private long bytesCopied;
     private int batchBytes;
 
@@ -67,6 +78,7 @@ final class JournalCompactor {
         this.options = options;
         this.listener = listener;
         this.wake = wake;
+        this.policy = new CompactionPolicy(segments, options);
     }
 
     /** The lowest position of a copy not yet applied, or {@link Long#MAX_VALUE}. Thread-safe. */
@@ -78,8 +90,13 @@ final class JournalCompactor {
         return segment == other;
     }
 
-    /** Advances the state machine and returns the nanoseconds to wait before the next step. */
-    long step(long now, long replayStart) throws IOException {
+    /**
+     * Advances the state machine and returns the nanoseconds to wait before the next step.
+     *
+     * @param noMoreSegments whether the next segment cannot be allocated
+     */
+    long step(long now, long replayStart, boolean noMoreSegments) throws IOException {
+        diskExhausted = noMoreSegments;
         switch (phase) {
             case SELECT -> {
                 return selectSegment(now, replayStart);
@@ -91,6 +108,10 @@ final class JournalCompactor {
                 if (!candidates.isComplete()) {
                     return JournalWorkerScheduler.UNTIL_WOKEN;
                 }
+                if (keptBytes() > capacityBytes() && !policy.isSparse(segment)) {
+                    candidates = null;
+                    return finishSegment(now);
+                }
                 startCopying();
                 return 0;
             }
@@ -98,8 +119,7 @@ final class JournalCompactor {
                 return copy(now);
             }
             case SYNC -> {
-                if (journal.synced() < copiesEnd) {
-                    journal.requestSync(copiesEnd);
+                if (!journal.syncForHousekeeper(copiesEnd)) {
                     return JournalWorkerScheduler.UNTIL_WOKEN;
                 }
                 moves = new RecordRelocations(from, to, payloadBytes, moveCount, wake);
@@ -110,6 +130,10 @@ final class JournalCompactor {
             case AWAIT_APPLIED -> {
                 if (!moves.isApplied()) {
                     return JournalWorkerScheduler.UNTIL_WOKEN;
+                }
+                for (int i = 0; i < moveCount; i++) {
+                    JournalSegment target = segments.find(to[i]);
+                    target.retainedAfterCopy = target.retainedBytes();
                 }
                 unapplied = Long.MAX_VALUE;
                 moves = null;
@@ -124,33 +148,47 @@ final class JournalCompactor {
         if (now < notBefore) {
             return notBefore - now;
         }
-        segment = sparsest(replayStart);
+        segment = policy.select(replayStart, journal.isFull(), capacityBytes());
         if (segment == null) {
             return JournalWorkerScheduler.UNTIL_WOKEN;
         }
         file = disk.openReadOnly(segment.fileName());
         scanner = new SegmentScanner(file, segment, journal.journalId(), segment.firstRecord());
+        scanner.setAllocator(this::allocateWindow);
         sealed = false;
         phase = Phase.SCAN;
         return 0;
     }
 
-    private JournalSegment sparsest(long replayStart) {
-        JournalSegment best = null;
-        double bestRatio = options.compactionThreshold();
-        retainedAfterScan.keySet().removeIf(each -> each.deleted);
-        for (JournalSegment each : segments.all()) {
-            if (each.end > replayStart) {
-                break;
-            }
-            double ratio = (double) each.retainedBytes() / each.sizeBytes();
-            Long before = retainedAfterScan.get(each);
-            if (ratio < bestRatio && !each.isIdle() && (before == null || each.retainedBytes() < before)) {
-                best = each;
-                bestRatio = ratio;
-            }
+    @SuppressWarnings("MustBeClosedChecker") // the arena is closed by the next allocation or with the segment
+    private ByteBuffer allocateWindow(int bytes) {
+        freeWindow();
+        if (bytes <= SegmentScanner.WINDOW_BYTES) {
+            return ByteBuffer.allocate(bytes);
         }
-        return best;
+        arena = Arena.ofShared();
+        return arena.allocate(bytes).asByteBuffer();
+    }
+
+    private void freeWindow() {
+        if (arena != null) {
+            arena.close();
+            arena = null;
+        }
+    }
+
+    private long capacityBytes() {
+        return diskExhausted && tail.spare() == null
+                ? tail.lastSegment().end - tail.claimedEnd() - options.segmentBytes() / RESERVE_DIVISOR
+                : Long.MAX_VALUE;
+    }
+
+    private long keptBytes() {
+        return IntStream.range(0, candidates.size())
+                .filter(candidates::isKept)
+                .mapToLong(i -> JournalRecordFormat.recordBytes(
+                        JournalRecordFormat.MOVED_PREFIX_BYTES + payloads.get(i).limit()))
+                .sum();
     }
 
     private long scan(long now) throws IOException {
@@ -164,6 +202,7 @@ final class JournalCompactor {
             return notBefore - now;
         }
         List<CompactionRecordBatch.Candidate> batch = new ArrayList<>();
+        payloads.clear();
         int bytes = 0;
         SegmentScanner.ScanResult found = SegmentScanner.ScanResult.RECORD;
         while (bytes < BATCH_BYTES && batch.size() < BATCH_RECORDS) {
@@ -174,12 +213,15 @@ final class JournalCompactor {
             bytes += scanner.payloadBytes() + JournalRecordFormat.HEADER_BYTES;
             addCandidate(batch);
         }
-        if (found == SegmentScanner.ScanResult.NONE) {
-            throw new CorruptJournalException(disk.location(), segment.fileName(), scanner.position() - segment.start,
-                    "invalid record");
-        }
         // The scanner must not be advanced past the seal.
         sealed = found == SegmentScanner.ScanResult.SEAL;
+        if (found == SegmentScanner.ScanResult.NONE) {
+            CorruptJournalException corruption = new CorruptJournalException(
+                    disk.location(), segment.fileName(), scanner.position() - segment.start, "invalid record");
+            journal.warn(LogEvent.COMPACTION_FAILED, "Compaction skipped corrupt data", corruption);
+            journal.onReadFailed(corruption);
+            sealed = !scanner.skipCorrupt();
+        }
         notBefore = now + nanosFor(bytes) / SCAN_FACTOR;
         if (!batch.isEmpty()) {
             candidates = new CompactionRecordBatch(batch, wake);
@@ -195,23 +237,20 @@ final class JournalCompactor {
         ByteBuffer payload = scanner.payload();
         if (type == JournalRecordFormat.MOVED) {
             RelocatedRecord moved = RelocatedRecord.decode(payload);
-            batch.add(new CompactionRecordBatch.Candidate(scanner.position(), moved.type(), copyOf(moved.payload())));
-        } else if (type <= JournalRecordFormat.MAX_USER_TYPE) {
-            batch.add(new CompactionRecordBatch.Candidate(scanner.position(), type, copyOf(payload)));
+            type = moved.type();
+            payload = moved.payload();
+        }
+        if (type <= JournalRecordFormat.MAX_USER_TYPE) {
+            int bytes = Math.min(payload.remaining(), SegmentScanner.WINDOW_BYTES);
+            ByteBuffer copy = ByteBuffer.allocate(bytes).order(ByteOrder.LITTLE_ENDIAN).put(0, payload, 0, bytes);
+            batch.add(new CompactionRecordBatch.Candidate(scanner.position(), type, copy));
+            // A large record ends the batch, so it stays in the scanner's buffer until it is copied.
+            payloads.add(bytes < payload.remaining() ? payload : copy);
         }
     }
 
-    private static ByteBuffer copyOf(ByteBuffer payload) {
-        byte[] bytes = new byte[payload.remaining()];
-        payload.get(bytes);
-        return ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
-    }
-
-    /** A segment that is still in use after a full scan is retried only once its retained bytes have decreased. */
     private long finishSegment(long now) throws IOException {
-        if (!segment.isIdle()) {
-            retainedAfterScan.put(segment, segment.retainedBytes());
-        }
+        policy.onScanned(segment);
         close();
         notBefore = Math.max(notBefore, now);
         phase = Phase.SELECT;
@@ -240,8 +279,9 @@ final class JournalCompactor {
                 unapplied = tail.claimedEnd();
             }
             CompactionRecordBatch.Candidate record = candidates.get(copied);
-            int length = JournalRecordFormat.MOVED_PREFIX_BYTES + record.payload().limit();
+            int length = JournalRecordFormat.MOVED_PREFIX_BYTES + payloads.get(copied).limit();
             int bytes = JournalRecordFormat.recordBytes(length);
+            JournalSegment last = tail.lastSegment();
             long position = journal.claim(bytes, claim, true);
             if (position == JournalClient.NO_CAPACITY) {
                 journal.wakeWriter();
@@ -250,13 +290,14 @@ final class JournalCompactor {
             }
             ByteBuffer target = claim.payload(length);
             RelocatedRecord.encodePrefix(target, record.position(), record.type());
-            target.put(record.payload().duplicate().clear());
+            target.put(payloads.get(copied).duplicate().clear());
             claim.complete(length, JournalRecordFormat.MOVED, journal.synced(), journal.journalId());
             from[moveCount] = record.position();
             to[moveCount] = position;
-            payloadBytes[moveCount++] = record.payload().limit();
+            payloadBytes[moveCount++] = payloads.get(copied).limit();
             copiesEnd = position + bytes;
             bytesCopied += bytes;
+            countCopy(last, position, bytes);
             batchBytes += bytes;
         }
         candidates = null;
@@ -271,17 +312,18 @@ final class JournalCompactor {
         return 0;
     }
 
-    private long nanosFor(int bytes) {
-        return (long) (bytes * 1e9 / options.compactionBytesPerSecond());
+    /** A copy that starts a new segment also uses up the end of the previous one, which was too small for it. */
+    private void countCopy(JournalSegment previous, long position, int bytes) {
+        JournalSegment target = segments.find(position);
+        segment.compacted = true;
+        target.copiedBytes.addAndGet(bytes);
+        if (target != previous && previous.copiedBytes.get() > 0) {
+            previous.copiedBytes.addAndGet(bytes);
+        }
     }
 
-    /** Abandons the current, unreadable segment and excludes it from further compaction. */
-    void skipSegment() throws IOException {
-        if (segment != null) {
-            retainedAfterScan.put(segment, 0L);
-        }
-        close();
-        phase = Phase.SELECT;
+    private long nanosFor(int bytes) {
+        return (long) (bytes * 1e9 / options.compactionBytesPerSecond());
     }
 
     void close() throws IOException {
@@ -291,6 +333,8 @@ final class JournalCompactor {
         }
         segment = null;
         scanner = null;
+        payloads.clear();
+        freeWindow();
     }
 
     long bytesCopied() {

@@ -5,6 +5,7 @@ import io.sluicemq.store.disk.DiskFile;
 import io.sluicemq.store.disk.FileSystemDisk;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -24,6 +25,8 @@ public final class JournalInspector {
     private final boolean payloads;
     private final long from;
     private final BiFunction<Integer, ByteBuffer, String> formatter;
+    private JournalReplayVisitor visitor;
+    private long scannedEnd;
     private UUID journalId;
     private int problems;
 
@@ -41,11 +44,14 @@ public final class JournalInspector {
     /**
      * Verifies all records and checkpoints and simulates recovery. Prints one line per file and per corruption.
      *
+     * @param visitor receives the replay and names the live records, all of which must exist
      * @return whether the journal is intact
      * @throws IOException if the directory is unreadable or holds no journal
      */
-    public static boolean verify(Path directory, PrintWriter out) throws IOException {
-        return new JournalInspector(out, new FileSystemDisk(directory), false, false, 0, null).run();
+    public static boolean verify(Path directory, JournalReplayVisitor visitor, PrintWriter out) throws IOException {
+        JournalInspector inspector = new JournalInspector(out, new FileSystemDisk(directory), false, false, 0, null);
+        inspector.visitor = visitor;
+        return inspector.run();
     }
 
     /**
@@ -80,7 +86,7 @@ public final class JournalInspector {
                 out.println(entry.name() + ": temporary file or not a journal file");
             }
         }
-        if (segments.isEmpty()) {
+        if (segments.isEmpty() && checkpoints.isEmpty()) {
             throw new IOException("no journal in " + disk.location() + ": no .log file found");
         }
         int lastUsed = lastUsed(segments);
@@ -104,24 +110,24 @@ public final class JournalInspector {
     /** Detects missing files, which the per-file checks cannot. */
     private void simulateRecovery() throws IOException {
         try {
-            new JournalRecovery(disk, new NoOpVisitor()).read();
+            JournalRecovery recovery = new JournalRecovery(disk, visitor);
+            recovery.read();
+            JournalSegment last = recovery.last();
+            if (recovery.report().shortenedFile() != null) {
+                reportCorruption(last.fileName(), last.sizeBytes(), "the segment is truncated");
+            } else if (recovery.end() > Math.max(scannedEnd, last.firstRecord())) {
+                reportCorruption(last.fileName(), Math.max(scannedEnd, last.firstRecord()) - last.start,
+                        "invalid record, although a checkpoint shows that it was synced");
+            }
+        } catch (UncheckedIOException e) {
+            problems++;
+            out.println("UNSUPPORTED " + e.getCause().getMessage());
         } catch (CorruptJournalException e) {
             reportCorruption(e.file(), e.offset(), e.detail());
         } catch (UnsupportedJournalFormatException e) {
             problems++;
             out.println("UNSUPPORTED " + e.getMessage());
         }
-    }
-
-    private static final class NoOpVisitor implements JournalReplayVisitor {
-        @Override
-        public void checkpoint(long position, ByteBuffer chunk) {}
-
-        @Override
-        public void record(long position, int type, ByteBuffer payload) {}
-
-        @Override
-        public void moved(long from, long to, int type, ByteBuffer payload) {}
     }
 
     /** Returns the index of the last written segment; later ones are spares. */
@@ -177,6 +183,7 @@ public final class JournalInspector {
                 return;
             }
             records++;
+            scannedEnd = scanner.endPosition();
             if (dump && scanner.position() >= from) {
                 print(scanner);
             }

@@ -91,7 +91,8 @@ final class JournalReader implements JournalWorkerScheduler.Step {
             segment.beginRead();
             try {
                 if (segment.deleted) {
-                    throw segmentDeleted(position);
+                    request.fail(segmentDeleted(position));
+                    return;
                 }
                 if (i > 0 && request.bytes() >= options.readBatchBytes()) {
                     return;
@@ -101,6 +102,7 @@ final class JournalReader implements JournalWorkerScheduler.Step {
                     return;
                 }
             } catch (IOException e) {
+                journal.onReadFailed(e);
                 request.fail(e);
                 return;
             } catch (RuntimeException | OutOfMemoryError e) {

@@ -92,6 +92,15 @@ final class JournalRecordFormat {
         INT.setRelease(buffer, offset, length);
     }
 
+    /** Encodes an internal record for a file that is synced before it joins a journal. */
+    static ByteBuffer encodeSynced(int type, ByteBuffer payload, long position, long journalId) {
+        int payloadBytes = payload.remaining();
+        ByteBuffer record = ByteBuffer.allocateDirect(recordBytes(payloadBytes)).order(ByteOrder.LITTLE_ENDIAN);
+        record.position(HEADER_BYTES).put(payload);
+        complete(record, 0, payloadBytes, type, position, position, journalId, new CRC32C());
+        return record.clear();
+    }
+
     /** Returns the record length, or 0 if it is incomplete. A non-zero result makes the contents visible. */
     static int lengthAcquire(ByteBuffer buffer, int offset) {
         return (int) INT.getAcquire(buffer, offset);

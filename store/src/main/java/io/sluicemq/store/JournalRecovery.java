@@ -31,6 +31,7 @@ final class JournalRecovery {
     private UUID journalId;
     private JournalSegment last;
     private JournalSegment spare;
+    private String shortenedFile;
     private long end;
     private long records;
     private long scannedBytes;
@@ -60,12 +61,13 @@ final class JournalRecovery {
         } else if (segments.getFirst().start == 0) {
             from = segments.getFirst().firstRecord();
         } else {
-            throw corrupt(segments.getFirst().fileName(), 0,
-                    "earlier segments are missing and no intact checkpoint covers them");
+            throw corrupt(SegmentHeader.fileName(0), 0, "the segments before " + segments.getFirst().fileName()
+                    + " are missing and no intact checkpoint covers them");
         }
         int first = indexOf(from);
         if (first < 0) {
-            throw corrupt(checkpoint.name(), 0, "the segment containing replay position " + from + " is missing");
+            throw corrupt(SegmentHeader.fileName(new ActiveSegmentList(segments).expectedStart(from)), 0,
+                    "the segment containing replay position " + from + " is missing or truncated");
         }
         for (int i = first; i < segments.size(); i++) {
             totalBytes += segments.get(i).sizeBytes();
@@ -78,29 +80,35 @@ final class JournalRecovery {
             });
         }
         scan(first, from, checkpoint == null ? from : checkpoint.position());
+        if (checkpoint != null && end < checkpoint.position()) {
+            throw corrupt(last.fileName(), end - last.start,
+                    "invalid record, although " + checkpoint.name() + " shows that it was synced");
+        }
+        RecoveredRecordRetainer retainer = new RecoveredRecordRetainer(segments, end);
+        visitor.retainLive(retainer);
+        retainer.finish(disk.location());
     }
 
     private void list() throws IOException {
         for (Disk.Entry entry : disk.list()) {
             String name = entry.name();
+            requireKnownFile(disk, name);
             long start = SegmentHeader.startOf(name);
             if (start >= 0) {
                 add(name, start, entry.sizeBytes());
             } else if (CheckpointFile.isName(name)) {
                 checkpointNames.add(name);
-            } else
-                if (name.endsWith(TEMP_SUFFIX)
-                        && isJournalFile(name.substring(0, name.length() - TEMP_SUFFIX.length()))) {
-                            leftovers.add(name);
-                        } else
-                    if (!IGNORED.contains(name)) {
-                        throw new UnsupportedJournalFormatException(disk.location(), name + " is not a journal file");
-                    }
+            } else if (name.endsWith(TEMP_SUFFIX)) {
+                leftovers.add(name);
+            }
         }
     }
 
-    private static boolean isJournalFile(String name) {
-        return SegmentHeader.startOf(name) >= 0 || CheckpointFile.isName(name);
+    static void requireKnownFile(Disk disk, String name) throws UnsupportedJournalFormatException {
+        String base = name.endsWith(TEMP_SUFFIX) ? name.substring(0, name.length() - TEMP_SUFFIX.length()) : name;
+        if (SegmentHeader.startOf(base) < 0 && !CheckpointFile.isName(base) && !IGNORED.contains(name)) {
+            throw new UnsupportedJournalFormatException(disk.location(), name + " is not a journal file");
+        }
     }
 
     private void add(String name, long start, long sizeBytes) throws IOException {
@@ -176,6 +184,10 @@ final class JournalRecovery {
         if (index + 1 < segments.size() && segments.get(index + 1).start == last.end) {
             spare = segments.get(index + 1);
         }
+        // Segments are preallocated in whole blocks and without gaps, so a crash cannot cause either condition.
+        if (last.sizeBytes() % SegmentHeader.BYTES != 0 || spare == null && index + 1 < segments.size()) {
+            shortenedFile = last.fileName();
+        }
         for (JournalSegment unused : segments.subList(index + 1, segments.size())) {
             if (unused != spare) {
                 leftovers.add(unused.fileName());
@@ -208,14 +220,8 @@ final class JournalRecovery {
 
     private void visit(SegmentScanner scanner, long snapshot) {
         progress(JournalRecordFormat.aligned(JournalRecordFormat.HEADER_BYTES + scanner.payloadBytes()));
-        int type = scanner.type();
-        if (type == JournalRecordFormat.MOVED) {
-            RelocatedRecord moved = RelocatedRecord.decode(scanner.payload());
+        if (scanner.replay(visitor, snapshot)) {
             records++;
-            visitor.moved(moved.from(), scanner.position(), moved.type(), moved.payload());
-        } else if (type <= JournalRecordFormat.MAX_USER_TYPE && scanner.position() >= snapshot) {
-            records++;
-            visitor.record(scanner.position(), type, scanner.payload());
         }
     }
 
@@ -304,6 +310,7 @@ final class JournalRecovery {
             disk.delete(spare.fileName());
             spare = null;
         }
+        fitting.retain(last.retainedBytes(), last.retainedRecords());
         segments.set(segments.size() - 1, fitting);
         last = fitting;
     }
@@ -328,7 +335,7 @@ final class JournalRecovery {
         return new RecoveryReport(checkpoints.isEmpty() ? 0 : checkpoints.getLast().position(), end, records,
                 scannedBytes, truncatedBytes > 0 ? last.fileName() : null, truncatedBytes > 0 ? end - last.start : 0,
                 truncatedBytes,
-                List.copyOf(corruptCheckpoints));
+                List.copyOf(corruptCheckpoints), shortenedFile);
     }
 
     UUID journalId() {

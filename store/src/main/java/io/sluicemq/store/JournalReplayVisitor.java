@@ -19,6 +19,18 @@ public interface JournalReplayVisitor {
      */
     void moved(long from, long to, int type, ByteBuffer payload);
 
+    /**
+     * Called after the last record, before any file is modified. Recovery fails if a record that this method retains is
+     * not in the journal.
+     */
+    default void retainLive(LiveRecords live) {}
+
+    /** Collects the records that are live after the replay. */
+    interface LiveRecords {
+        /** Retains one record as {@link Journal#retain} does. */
+        void retain(long position, int payloadBytes);
+    }
+
     /** Reports recovery progress about every 16 MiB. */
     default void progress(long doneBytes, long totalBytes) {}
 }

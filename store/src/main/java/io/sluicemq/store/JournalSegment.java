@@ -14,6 +14,18 @@ final class JournalSegment {
     /** Set by the housekeeping thread before it deletes the file. */
     volatile boolean deleted;
 
+    /** Once the segment is idle, a position after all removals of its records. Housekeeping thread only. */
+    long removalsEnd;
+
+    /** Whether compaction has copied records out of the segment. Housekeeping thread only. */
+    boolean compacted;
+
+    /** The space that compaction used in this segment. */
+    final AtomicLong copiedBytes = new AtomicLong();
+
+    /** The retained bytes after the last copy into this segment. */
+    volatile long retainedAfterCopy;
+
     JournalSegment(long start, long end) {
         this.start = start;
         this.end = end;

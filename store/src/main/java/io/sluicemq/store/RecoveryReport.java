@@ -13,6 +13,7 @@ import java.util.List;
  * @param truncatedOffset file offset of the truncation
  * @param truncatedBytes bytes discarded
  * @param corruptCheckpoints names of the checkpoint files that were ignored
+ * @param shortenedFile the last segment if it was shorter than allocated, so that synced records may be lost; or null
  */
 public record RecoveryReport(
         long checkpoint,
@@ -22,4 +23,5 @@ public record RecoveryReport(
         String truncatedFile,
         long truncatedOffset,
         long truncatedBytes,
-        List<String> corruptCheckpoints) {}
+        List<String> corruptCheckpoints,
+        String shortenedFile) {}

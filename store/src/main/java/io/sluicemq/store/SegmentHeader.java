@@ -1,5 +1,7 @@
 package io.sluicemq.store;
 
+import io.sluicemq.store.disk.DiskFile;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
@@ -59,6 +61,24 @@ record SegmentHeader(long start, UUID journalId) {
     }
 
     /**
+     * Reads a file's header; returns null if it is corrupt.
+     *
+     * @throws UnsupportedJournalFormatException if it is intact, but has another format version
+     */
+    static SegmentHeader readIfIntact(DiskFile file, String directory) throws IOException {
+        ByteBuffer block = ByteBuffer.allocate(BYTES);
+        file.read(block, 0);
+        if (!block.slice(0, MAGIC.length).equals(ByteBuffer.wrap(MAGIC))) {
+            return null;
+        }
+        try {
+            return decode(block.flip(), directory, file.name());
+        } catch (CorruptJournalException e) {
+            return null;
+        }
+    }
+
+    /**
      * Decodes the first {@value #BYTES} bytes of a file.
      *
      * @throws UnsupportedJournalFormatException if the magic bytes or the format version are wrong
@@ -73,7 +93,8 @@ record SegmentHeader(long start, UUID journalId) {
         }
         in.get(magic);
         if (!java.util.Arrays.equals(magic, MAGIC)) {
-            throw new UnsupportedJournalFormatException(directory, file + " is not a SluiceMQ journal segment");
+            throw new UnsupportedJournalFormatException(directory,
+                    file + " is not a SluiceMQ journal segment" + CorruptJournalException.remedy(directory));
         }
         int format = in.getInt();
         int headerBytes = in.getInt();

@@ -45,6 +45,8 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     private long oversizedSince;
     private long diskCheckNotBefore;
     private long deleteNotBefore;
+    /** Space that compaction freed while the journal was full. A spare may reuse it, so that compaction can go on. */
+    private long compactedBytes;
 
     SegmentHousekeeper(
             Journal journal,
@@ -98,13 +100,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         if (compactor == null) {
             return JournalWorkerScheduler.UNTIL_WOKEN;
         }
-        try {
-            return compactor.step(now, checkpointer.replayStart());
-        } catch (CorruptJournalException e) {
-            journal.warn(LogEvent.COMPACTION_FAILED, "Failed to compact a journal segment", e);
-            compactor.skipSegment();
-            return 0;
-        }
+        return compactor.step(now, checkpointer.replayStart(), noSpareReason != null);
     }
 
     private long prepareSpare(long now) throws IOException {
@@ -142,6 +138,10 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
             }
             finish();
             noSpareReason = null;
+            if (compactedBytes > 0) {
+                compactedBytes = Math.max(0, compactedBytes - allocated);
+                diskCheckNotBefore = now;
+            }
             return 0;
         } catch (DiskFullException e) {
             noSpareReason = "not enough disk space in " + disk.location() + " for the next segment of "
@@ -196,7 +196,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     /** Starts allocating a spare segment, replacing the existing one if it is too small. */
     private void begin(JournalSegment spare, long bytes) throws IOException {
         long freedBytes = spare == null ? 0 : spare.sizeBytes();
-        if (disk.usableBytes() + freedBytes - bytes < options.diskFreeLimitBytes()) {
+        if (bytes > compactedBytes && disk.usableBytes() + freedBytes - bytes < options.diskFreeLimitBytes()) {
             throw new DiskFullException("the next segment would reduce free space below disk-free-limit", null);
         }
         long start;
@@ -254,6 +254,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     private long updateFullState() {
         String reason = lowDiskReason != null ? lowDiskReason : noSpareReason;
         boolean again = journal.setFull(reason != null ? reason : checkMaxSize(options.segmentBytes()));
+        compactedBytes = journal.isFull() ? compactedBytes : 0;
         return again ? SPACE_CHECK_NANOS : JournalWorkerScheduler.UNTIL_WOKEN;
     }
 
@@ -270,6 +271,9 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
             if (!segment.isIdle() || compactor != null && compactor.isCompacting(segment)) {
                 continue;
             }
+            if (!areRemovalsSynced(segment)) {
+                continue;
+            }
             segment.deleted = true;
             if (!segment.isIdle()) {
                 segment.deleted = false; // a read started before it could see the flag
@@ -284,6 +288,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
                 return DELETE_RETRY_NANOS;
             }
             segments.remove(segment);
+            compactedBytes += segment.compacted && journal.isFull() ? segment.sizeBytes() : 0;
             any = true;
         }
         if (any) {
@@ -292,6 +297,20 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
             return 0; // disk space may be available now
         }
         return JournalWorkerScheduler.UNTIL_WOKEN;
+    }
+
+    /**
+     * Unless every write is synced, a power failure could keep a segment's deletion and lose the removals that allowed
+     * it. Recovery could not tell that from a lost file.
+     */
+    private boolean areRemovalsSynced(JournalSegment idle) {
+        if (options.sync() instanceof SyncMode.Always) {
+            return true;
+        }
+        if (idle.removalsEnd == 0) {
+            idle.removalsEnd = journal.written();
+        }
+        return journal.syncForHousekeeper(idle.removalsEnd);
     }
 
     private long terminate() {

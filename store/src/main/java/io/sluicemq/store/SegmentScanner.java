@@ -4,15 +4,18 @@ import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.function.IntFunction;
 import java.util.zip.CRC32C;
 
 /** Iterates over the records of one segment file. Read-only; not thread-safe. */
 final class SegmentScanner {
 
-    private static final int WINDOW_BYTES = 1 << 20;
+    static final int WINDOW_BYTES = 1 << 20;
 
     /** Longer candidate records are verified through {@link RangeChecksums}. */
     private static final int MAX_DIRECT_CHECK_BYTES = 4096;
+
+    private static final ByteBuffer ZEROS = ByteBuffer.allocate(16 << 10);
 
     enum ScanResult {
         RECORD,
@@ -26,6 +29,7 @@ final class SegmentScanner {
     private final long journalId;
     private final CRC32C crc = new CRC32C();
     private ByteBuffer window = buffer(0);
+    private IntFunction<ByteBuffer> allocator = SegmentScanner::buffer;
     private long windowStart;
     private long next;
     private long position;
@@ -45,6 +49,11 @@ final class SegmentScanner {
         return ByteBuffer.allocate(bytes).order(ByteOrder.LITTLE_ENDIAN);
     }
 
+    /** Sets the source of read buffers. The scanner uses only the latest one, which holds at least a whole record. */
+    void setAllocator(IntFunction<ByteBuffer> source) {
+        allocator = source;
+    }
+
     ScanResult next() throws IOException {
         position = next;
         if (!isRecordAt(position)) {
@@ -52,6 +61,37 @@ final class SegmentScanner {
         }
         next = position + JournalRecordFormat.aligned(length);
         return type() == JournalRecordFormat.SEAL ? ScanResult.SEAL : ScanResult.RECORD;
+    }
+
+    /**
+     * Searches for the next intact record after {@link ScanResult#NONE}. The checksum depends on the position and the
+     * journal ID, so bytes inside a message cannot pass for a record.
+     *
+     * @return whether there is one; {@link #next()} then returns it
+     */
+    boolean skipCorrupt() throws IOException {
+        for (long at = nextWord(position); at < segment.end; at = nextWord(at)) {
+            if (hasPlausibleHeader(at) && hasValidChecksum(at)) {
+                next = at;
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Passes the record to the visitor unless it is internal or the checkpoint covers it; returns whether it did. */
+    boolean replay(JournalReplayVisitor visitor, long checkpoint) {
+        int type = type();
+        if (type == JournalRecordFormat.MOVED) {
+            RelocatedRecord moved = RelocatedRecord.decode(payload());
+            visitor.moved(moved.from(), position, moved.type(), moved.payload());
+            return true;
+        }
+        if (type > JournalRecordFormat.MAX_USER_TYPE || position < checkpoint) {
+            return false;
+        }
+        visitor.record(position, type, payload());
+        return true;
     }
 
     private boolean isRecordAt(long at) throws IOException {
@@ -68,14 +108,23 @@ final class SegmentScanner {
     /** Whether the segment is an unused spare. Checks only the first MiB for zeros, to keep startup fast. */
     boolean isUnused() throws IOException {
         long at = segment.firstRecord();
-        int bytes = (int) Math.min(WINDOW_BYTES, segment.end - at);
-        load(at, bytes);
-        for (int i = 0; i < window.limit(); i++) {
-            if (window.get(i) != 0) {
-                return false;
+        long limit = Math.min(at + WINDOW_BYTES, segment.end);
+        return skipZeros(at, limit) == limit;
+    }
+
+    /** Returns the first aligned position from {@code from} whose word is not zero, or {@code limit}. */
+    private long skipZeros(long from, long limit) throws IOException {
+        long at = from;
+        while (at < limit && load(at, 1)) {
+            int offset = (int) (at - windowStart);
+            if (window.get(offset) != 0) {
+                return at & -JournalRecordFormat.ALIGNMENT;
             }
+            int bytes = (int) Math.min(limit - at, Math.min(window.limit() - offset, ZEROS.capacity()));
+            int zeros = window.slice(offset, bytes).mismatch(ZEROS.slice(0, bytes));
+            at += zeros < 0 ? bytes : zeros;
         }
-        return true;
+        return limit;
     }
 
     /** Loads the range into the window; returns false if the file is too short. */
@@ -85,7 +134,8 @@ final class SegmentScanner {
         }
         int size = Math.max(bytes, (int) Math.min(WINDOW_BYTES, segment.end - at));
         if (window.capacity() != size) {
-            window = buffer(size);
+            window = buffer(0); // two large windows may not fit into memory
+            window = allocator.apply(size).order(ByteOrder.LITTLE_ENDIAN);
         }
         window.clear();
         int count = file.read(window, at - segment.start);
@@ -143,7 +193,7 @@ final class SegmentScanner {
         long hole = position;
         long lastByte = -1;
         long provenBy = -1;
-        for (long at = hole; at < segment.end; at += JournalRecordFormat.ALIGNMENT) {
+        for (long at = hole; at < segment.end; at = nextWord(at)) {
             if (!load(at, (int) Math.min(JournalRecordFormat.ALIGNMENT, segment.end - at))) {
                 break; // the file was truncated
             }
@@ -157,6 +207,10 @@ final class SegmentScanner {
             }
         }
         return new TrailingData(lastByte < 0 ? 0 : lastByte + 1 - hole, provenBy);
+    }
+
+    private long nextWord(long at) throws IOException {
+        return skipZeros(at + JournalRecordFormat.ALIGNMENT, segment.end);
     }
 
     private long wordAt(long at) {
@@ -176,22 +230,30 @@ final class SegmentScanner {
      * cheap checks come first and the cost is independent of the claimed length.
      */
     private boolean provesSynced(long at, long hole) throws IOException {
+        return hasPlausibleHeader(at)
+                && JournalRecordFormat.syncedBefore(window, (int) (at - windowStart), at) > hole
+                && hasValidChecksum(at);
+    }
+
+    private boolean hasPlausibleHeader(long at) throws IOException {
         if (at + JournalRecordFormat.HEADER_BYTES > segment.end || !load(at, JournalRecordFormat.HEADER_BYTES)) {
             return false;
         }
         int offset = (int) (at - windowStart);
         int claimed = JournalRecordFormat.length(window, offset);
-        if (claimed < JournalRecordFormat.HEADER_BYTES
-                || claimed > segment.end - at
-                || JournalRecordFormat.type(window, offset) == 0
-                || JournalRecordFormat.syncedBefore(window, offset, at) <= hole) {
-            return false;
-        }
+        return claimed >= JournalRecordFormat.HEADER_BYTES
+                && claimed <= segment.end - at
+                && JournalRecordFormat.type(window, offset) != 0;
+    }
+
+    private boolean hasValidChecksum(long at) throws IOException {
+        int offset = (int) (at - windowStart);
+        int claimed = JournalRecordFormat.length(window, offset);
         if (claimed <= MAX_DIRECT_CHECK_BYTES) {
             return isRecordAt(at);
         }
         if (sums == null) {
-            sums = new RangeChecksums(file, hole - segment.start, segment.end - segment.start);
+            sums = new RangeChecksums(file, position - segment.start, segment.end - segment.start);
         }
         long from = at + JournalRecordFormat.CHECKSUM_START - segment.start;
         long to = at + claimed - segment.start;

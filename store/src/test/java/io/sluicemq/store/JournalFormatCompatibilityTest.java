@@ -128,7 +128,7 @@ class JournalFormatCompatibilityTest {
         assertThat(verify()).isFalse();
         assertThat(output)
                 .contains(
-                        "CORRUPT checkpoint-0000000000005be8 at offset 0: the segment containing replay position 23528 ");
+                        "CORRUPT 0000000000004000.log at offset 0: the segment containing replay position 23528 ");
     }
 
     @Test
@@ -143,13 +143,14 @@ class JournalFormatCompatibilityTest {
         assertThat(JournalInspector.hasSegments(directory)).isTrue();
         Path empty = Files.createDirectory(directory.resolve("empty"));
         assertThat(JournalInspector.hasSegments(empty)).isFalse();
-        assertThatThrownBy(() -> JournalInspector.verify(empty, new PrintWriter(new StringWriter())))
+        assertThatThrownBy(() -> JournalInspector.verify(
+                empty, new SimulatedJournal.Recovered(), new PrintWriter(new StringWriter())))
                 .isInstanceOf(IOException.class)
                 .hasMessage("no journal in " + empty + ": no .log file found");
     }
 
     private boolean verify() throws IOException {
-        return run(out -> JournalInspector.verify(directory, out));
+        return run(out -> JournalInspector.verify(directory, new SimulatedJournal.Recovered(), out));
     }
 
     private boolean dump(long from, boolean payloads) throws IOException {

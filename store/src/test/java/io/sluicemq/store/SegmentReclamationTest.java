@@ -251,6 +251,94 @@ class SegmentReclamationTest {
         assertThat(segmentBytes()).isLessThan(FIVE_SEGMENTS);
     }
 
+    /** Each record fills over half of a segment, so copying it gains nothing. */
+    @Test
+    void shouldStopCompactingAFullJournalThatCannotShrink() throws IOException {
+        RecordOwner owner = open(BUDGET);
+        owner.start();
+        while (owner.journal.journal.state().kind() == JournalState.Kind.OPEN) {
+            owner.add("b".repeat(7000));
+            owner.journal.run();
+        }
+
+        checkpointRepeatedly(owner);
+
+        assertThat(owner.movesSeen).isBetween(1, owner.records.size());
+        check(owner);
+    }
+
+    @Test
+    void shouldCompactDenseSegmentsOnAFullDisk() throws IOException {
+        RecordOwner owner = open(SimulatedJournal.SMALL.withDiskFreeLimitBytes(4 * FIVE_SEGMENTS));
+        disk.setCapacityBytes(7 * FIVE_SEGMENTS);
+        owner.start();
+        List<Long> added = new ArrayList<>();
+        while (owner.journal.journal.state().kind() == JournalState.Kind.OPEN) {
+            added.add(owner.add("b".repeat(1000)));
+            owner.journal.run();
+        }
+        for (int i = 0; i < added.size(); i += 2) {
+            owner.journal.journal.release(added.get(i), owner.records.remove(added.get(i)).length(), 1);
+        }
+
+        for (int i = 0; i < 30; i++) {
+            owner.journal.appendReserved(2, "0");
+            owner.journal.journal.beginCheckpoint(owner.journal.journal.end()).commit(owner.journal.loop, failure -> {});
+            owner.journal.advanceMillis(1000);
+        }
+
+        assertThat(owner.journal.journal.state().kind()).isEqualTo(JournalState.Kind.OPEN);
+        check(owner);
+    }
+
+    private static void checkpointRepeatedly(RecordOwner owner) {
+        for (int i = 0; i < 20; i++) {
+            owner.journal.advanceMillis(1000);
+            owner.journal.appendReserved(2, "0");
+            owner.checkpoint();
+        }
+    }
+
+    @Test
+    void shouldCompactPastACorruptRecord() throws IOException {
+        RecordOwner owner = open();
+        owner.start();
+        long corrupt = owner.add("corrupt");
+        owner.add("stays");
+        owner.remove(corrupt);
+        for (int i = 0; i < 20; i++) {
+            owner.remove(owner.add("b".repeat(1000)));
+        }
+        owner.journal.run();
+        byte[] bytes = disk.content(SegmentHeader.fileName(0));
+        bytes[(int) corrupt + 13] ^= 1;
+        disk.put(SegmentHeader.fileName(0), bytes);
+
+        checkpointRepeatedly(owner);
+
+        assertThat(owner.journal.journal.contains(corrupt)).isFalse();
+        check(owner);
+    }
+
+    @Test
+    void shouldSyncRemovalsBeforeDeletingASegment() throws IOException {
+        RecordOwner owner = open(SimulatedJournal.SMALL.withSync(new SyncMode.Os()));
+        owner.start();
+        long first = owner.add("b".repeat(9000));
+        owner.add("c".repeat(9000));
+        checkpointRepeatedly(owner);
+        owner.journal.appendWithRetry(2, Long.toString(first));
+        owner.journal.run();
+
+        owner.journal.journal.release(first, 9000, 1);
+        owner.journal.run();
+
+        assertThat(owner.journal.journal.contains(first)).isFalse();
+        disk.syncDirectory();
+        owner.journal.crash(new Random(1), SimulatedDisk.Loss.ALL);
+        assertThat(open().records).doesNotContainKey(first);
+    }
+
     @Test
     void shouldAcceptReservedRecordsBeyondTheMaximumSize() throws IOException {
         RecordOwner owner = open(BUDGET);

@@ -26,6 +26,9 @@ public interface ServerAdmin {
     /** Returns the reasons for not accepting messages that are known without querying the event loops. */
     List<NotReadyReason> notReadyReasons();
 
+    /** Returns the storage faults that need an operator's attention. */
+    List<StorageWarning> storageWarnings();
+
     /** Authenticates a user; fails with {@link OperationRejectedException} if the credentials are invalid. */
     CompletableFuture<AdminLogin> login(String name, String password, Peer peer);
 

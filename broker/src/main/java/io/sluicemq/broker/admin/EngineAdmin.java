@@ -136,6 +136,7 @@ public final class EngineAdmin implements BrokerAdmin {
         named.put("acknowledged", counters.acknowledged);
         named.put("redelivered", counters.redelivered);
         named.put("cycled", counters.droppedByRing);
+        named.put("quarantined", counters.quarantined);
         named.put("pagedOut", counters.pagedOut);
         named.put("pagedOutBytes", counters.pagedOutBytes);
         named.put("readBack", counters.pagedIn);

@@ -45,7 +45,7 @@ public final class BrokerJournal implements JournalListener {
 
         void onStateChanged(JournalState state);
 
-        /** A segment has no live records left. */
+        /** A segment has no live records left, or a full journal may be worth compacting. */
         void onSegmentEmptied();
     }
 

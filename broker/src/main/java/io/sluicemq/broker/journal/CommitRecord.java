@@ -3,6 +3,7 @@ package io.sluicemq.broker.journal;
 import io.sluicemq.api.Message;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.function.Consumer;
 
 /**
  * Commits a transaction atomically: references to its earlier message records, followed by its queue updates.
@@ -95,14 +96,19 @@ public final class CommitRecord {
      * @throws MalformedRecordException if the payload is malformed; earlier entries have already been visited
      */
     public static void read(ByteBuffer in, Visitor visitor) throws MalformedRecordException {
+        readPublishes(in, visitor::published);
+        QueueUpdateRecord.read(in, visitor);
+    }
+
+    /** Like {@link #read}, but stops before the queue updates. */
+    public static void readPublishes(ByteBuffer in, Consumer<Publish> consumer) throws MalformedRecordException {
         int publishes = NumberCodec.readInt(in);
         if (publishes < 0) {
             throw new MalformedRecordException("invalid publish count in commit record: " + publishes);
         }
         for (int i = 0; i < publishes; i++) {
-            visitor.published(readPublish(in));
+            consumer.accept(readPublish(in));
         }
-        QueueUpdateRecord.read(in, visitor);
     }
 
     private static Publish readPublish(ByteBuffer in) throws MalformedRecordException {

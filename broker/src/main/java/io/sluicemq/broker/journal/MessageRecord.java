@@ -7,6 +7,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 
 /**
  * The codec for a published message, stored once for all its target queues.
@@ -236,6 +237,13 @@ public final class MessageRecord {
 
     public static long queueId(ByteBuffer p, int i) {
         return NumberCodec.longAt(p, p.position() + QUEUES_AT + Long.BYTES * i);
+    }
+
+    /** Whether the payload, which may be truncated or corrupt, lists the queue. Needs no {@link #check}. */
+    public static boolean namesQueue(ByteBuffer p, long id) {
+        int available = (p.remaining() - QUEUES_AT) / Long.BYTES;
+        return available > 0
+                && IntStream.range(0, Math.min(available, queueCount(p))).anyMatch(i -> queueId(p, i) == id);
     }
 
     public static int bodyBytes(ByteBuffer p) {

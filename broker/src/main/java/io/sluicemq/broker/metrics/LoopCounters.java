@@ -21,6 +21,7 @@ public final class LoopCounters {
     public long redelivered;
     /** Also counted in {@code droppedByPolicy}. */
     public long droppedByRing;
+    public long quarantined;
     public long pagedOut;
     public long pagedOutBytes;
     public long unsentBytes;
@@ -66,6 +67,7 @@ public final class LoopCounters {
         acknowledged += other.acknowledged;
         redelivered += other.redelivered;
         droppedByRing += other.droppedByRing;
+        quarantined += other.quarantined;
         pagedOut += other.pagedOut;
         pagedOutBytes += other.pagedOutBytes;
         unsentBytes += other.unsentBytes;

@@ -1,7 +1,6 @@
 package io.sluicemq.broker.recovery;
 
 import io.sluicemq.api.TopologyOperations.QueueSpec;
-import io.sluicemq.base.LogEvent;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.JournalRecordType;
@@ -13,7 +12,6 @@ import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.options.QueueOptions;
-import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalReplayVisitor;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -25,16 +23,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.agrona.collections.Long2LongHashMap;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Rebuilds the topology and queue contents from the last checkpoint and the records after it. Used by the thread that
- * opens the journal, which then calls {@link #finish} once. Records for unknown (deleted) queues are ignored.
+ * opens the journal. Records for unknown (deleted) queues are ignored.
  */
 public final class JournalReplayer implements JournalReplayVisitor {
-
-    private static final Logger LOG = LoggerFactory.getLogger(JournalReplayer.class);
 
     private static final long MISSING = -1;
 
@@ -79,6 +73,10 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 }
                 case CheckpointChunkType.LINK -> link(LinkRecord.decode(chunk));
                 case CheckpointChunkType.HIGHEST_QUEUE -> highestQueueId = Math.max(highestQueueId, chunk.getLong());
+                case CheckpointChunkType.REPAIR -> {
+                    int type = chunk.get();
+                    record(position, type, chunk.slice().order(chunk.order()));
+                }
                 default -> throw new MalformedRecordException("unknown checkpoint chunk type");
             }
         });
@@ -110,11 +108,11 @@ public final class JournalReplayer implements JournalReplayVisitor {
         }
     }
 
-    private interface DecodeStep {
+    interface DecodeStep {
         void run() throws MalformedRecordException;
     }
 
-    private static void decode(long position, DecodeStep step) {
+    static void decode(long position, DecodeStep step) {
         try {
             step.run();
         } catch (MalformedRecordException e) {
@@ -270,78 +268,16 @@ public final class JournalReplayer implements JournalReplayVisitor {
         }
     }
 
-    /** Applies removals and moves, and retains the remaining records in the journal. */
-    void finish(Journal journal) {
-        SegmentRetainer retention = new SegmentRetainer(journal);
+    /** Applies removals and moves, and retains the remaining records. */
+    @Override
+    public void retainLive(LiveRecords live) {
         for (RecoveredQueue queue : queues.values()) {
-            queue.messages().finish(moves::get, !moves.isEmpty(), retention);
-        }
-        retention.flush();
-        if (retention.lost > 0) {
-            // The removals allowed the segment's deletion but were then lost to a power failure or failed sync.
-            LogEvent.REMOVALS_ASSUMED.log(LOG,
-                    "Recovery treated {} messages as acknowledged because their journal segments were already deleted.",
-                    retention.lost);
+            queue.messages().finish(moves::get, !moves.isEmpty(), live::retain);
         }
     }
 
-    /** Retains live records, with one journal call per run of records in the same segment. */
-    private static final class SegmentRetainer implements RecoveredMessages.RecordRetainer {
-
-        private final Journal journal;
-        private final List<Journal.SegmentUsage> segments;
-        private final long end;
-        private Journal.SegmentUsage segment = new Journal.SegmentUsage(0, 0, 0, 0);
-        private long bytes;
-        private long records;
-        private long lost;
-
-        SegmentRetainer(Journal journal) {
-            this.journal = journal;
-            this.segments = journal.segmentUsage();
-            this.end = journal.end();
-        }
-
-        @Override
-        public boolean retain(long position, int share) {
-            if (position < segment.start() || position >= segment.end() || position >= end) {
-                flush();
-                Journal.SegmentUsage found = find(position);
-                if (found == null || position >= end) {
-                    lost++;
-                    return false;
-                }
-                segment = found;
-            }
-            bytes += share;
-            records++;
-            return true;
-        }
-
-        private Journal.SegmentUsage find(long position) {
-            int low = 0;
-            int high = segments.size() - 1;
-            while (low <= high) {
-                int middle = (low + high) >>> 1;
-                Journal.SegmentUsage at = segments.get(middle);
-                if (position < at.start()) {
-                    high = middle - 1;
-                } else if (position >= at.end()) {
-                    low = middle + 1;
-                } else {
-                    return at;
-                }
-            }
-            return null;
-        }
-
-        void flush() {
-            if (records > 0) {
-                journal.retain(segment.start(), bytes, records);
-                bytes = 0;
-                records = 0;
-            }
-        }
+    Collection<RecoveredQueue> queues() {
+        return queues.values();
     }
 
     Collection<String> hosts() {

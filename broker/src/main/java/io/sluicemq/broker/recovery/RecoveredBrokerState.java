@@ -35,7 +35,6 @@ public final class RecoveredBrokerState implements AutoCloseable {
         JournalReplayer recovery = new JournalReplayer();
         try {
             Journal journal = Journal.open(disk, options, workers, recovery);
-            recovery.finish(journal);
             return new RecoveredBrokerState(journal, recovery);
         } catch (UncheckedIOException e) {
             throw e.getCause();

@@ -4,6 +4,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.OutputHold;
+import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.WorkScheduler;
@@ -26,15 +27,20 @@ import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
+import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.JournalReadCallback;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Connects the queues of one virtual host on one loop to the journal, dead-lettering and statistics. */
 @LoopOwned
 public final class VirtualHostQueueServices implements QueueBrokerServices {
+
+    private static final Logger LOG = LoggerFactory.getLogger(VirtualHostQueueServices.class);
 
     private final VirtualHost host;
     private final LoopContext context;
@@ -367,6 +373,17 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
             } else {
                 reserve.run();
             }
+        }
+
+        @Override
+        public boolean quarantine(IOException failure) {
+            if (!(failure instanceof CorruptJournalException corrupt)) {
+                return false;
+            }
+            context.counters.quarantined++;
+            LogEvent.MESSAGE_QUARANTINED.log(LOG, "Quarantined a corrupt message of {}: {} at offset {}", queue,
+                    corrupt.file(), corrupt.offset());
+            return true;
         }
 
         private void startRead(long[] positions, int count, long bytes, boolean large, MessageReadCallback batch) {

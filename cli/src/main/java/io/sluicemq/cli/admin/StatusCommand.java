@@ -51,6 +51,7 @@ public final class StatusCommand implements Callable<Integer> {
             List<String> problems = new ArrayList<>();
             JsonNode ready = api.health("/health/ready").orElseGet(JsonYamlCodec::object);
             ready.path("reasons").forEach(reason -> problems.add(reason.path("text").asString()));
+            ready.path("warnings").forEach(warning -> problems.add(warning.path("text").asString()));
             // The overview request would time out if the event loops are stalled.
             boolean stuck = ready.path("reasons").valueStream()
                     .anyMatch(reason -> reason.path("reason").asString().equals("loops-stuck"));

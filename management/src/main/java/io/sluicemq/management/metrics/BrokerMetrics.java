@@ -74,6 +74,8 @@ final class BrokerMetrics {
                                 + " (dead-letter loop), `reply` (slow direct reply-to consumer) or `unconfirmed`"
                                 + " (parked when the connection was lost).",
                         BrokerMetrics::dropped).by("reason"),
+                counter("sluicemq_messages_quarantined_total",
+                        "Messages removed from a queue because their journal record is corrupt.", count("quarantined")),
                 counter("sluicemq_messages_refused_total",
                         "Publishes rejected by the `fail` policy, by `block-timeout`, or as larger than the limit.",
                         count("refusedByPolicy")),

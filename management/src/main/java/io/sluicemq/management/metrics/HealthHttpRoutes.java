@@ -4,6 +4,7 @@ import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.management.http.ApiJson;
 import io.sluicemq.management.http.ApiRequest;
 import io.sluicemq.management.http.ApiResponse;
@@ -22,7 +23,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 import tools.jackson.databind.node.ObjectNode;
 
-/** The unauthenticated {@code /health/live} and {@code /health/ready} probes. Handlers may block. */
+/** The unauthenticated probes under {@code /health}. Handlers may block. */
 public final class HealthHttpRoutes {
 
     private final BrokerAdmin broker;
@@ -41,7 +42,9 @@ public final class HealthHttpRoutes {
                 HttpRoute.open("/health/live", "200 if all event loops respond in time, else 503", this::live),
                 HttpRoute.open(
                         "/health/ready",
-                        "200 if the broker accepts messages, else 503 with the reasons", this::ready));
+                        "200 if the broker accepts messages, else 503 with the reasons", this::ready),
+                HttpRoute.open(
+                        "/health/storage", "200 unless journal data is corrupt or unreadable, else 503", this::storage));
     }
 
     private ApiResponse live(ApiRequest call) {
@@ -64,17 +67,34 @@ public final class HealthHttpRoutes {
             }
         }
         return causes.isEmpty()
-                ? ApiResponse.of(ApiJson.object().put("status", "ready"))
+                ? ApiResponse.of(withWarnings("ready", server.storageWarnings()))
                 : unavailable("not ready", causes);
+    }
+
+    private ApiResponse storage(ApiRequest call) {
+        List<StorageWarning> warnings = server.storageWarnings();
+        return warnings.isEmpty()
+                ? ApiResponse.of(withWarnings("ok", warnings))
+                : ApiResponse.of(503, withWarnings("degraded", warnings));
+    }
+
+    private static ObjectNode withWarnings(String status, List<StorageWarning> warnings) {
+        ObjectNode json = ApiJson.object().put("status", status);
+        warnings.forEach(each -> json.withArrayProperty("warnings").add(reason(each, each.description())));
+        return json;
+    }
+
+    private static ObjectNode reason(Enum<?> reason, String text) {
+        return ApiJson.object()
+                .put("reason", reason.name().toLowerCase(Locale.ROOT).replace('_', '-'))
+                .put("text", text);
     }
 
     private static ApiResponse unavailable(String status, Set<NotReadyReason> causes) {
         ObjectNode json = ApiJson.object().put("status", status);
         var reasons = json.putArray("reasons");
         for (NotReadyReason each : causes) {
-            reasons.addObject()
-                    .put("reason", each.name().toLowerCase(Locale.ROOT).replace('_', '-'))
-                    .put("text", each.description());
+            reasons.add(reason(each, each.description()));
         }
         return ApiResponse.of(503, json);
     }

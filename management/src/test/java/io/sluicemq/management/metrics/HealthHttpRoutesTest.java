@@ -47,7 +47,7 @@ class HealthHttpRoutesTest {
                     }
                 });
         ServerAdmin server = of(ServerAdmin.class, Map.of(
-                "notReadyReasons", reasons, "nodeName", "n", "version", "v", "users",
+                "notReadyReasons", reasons, "storageWarnings", List.of(), "nodeName", "n", "version", "v", "users",
                 of(UserDirectory.class, Map.of())));
         HttpApi api = new HttpApi(
                 asked, server, new HealthHttpRoutes(asked, server, Duration.ofMillis(50)).routes(),

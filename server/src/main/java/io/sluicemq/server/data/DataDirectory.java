@@ -1,6 +1,7 @@
 package io.sluicemq.server.data;
 
 import io.sluicemq.server.config.UserConfigKeys;
+import io.sluicemq.store.JournalInspector;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -28,6 +29,8 @@ import java.util.stream.Stream;
  * <pre>
  * sluicemq.format   "sluicemq data folder, format 1" and a line feed
  * log/              the journal
+ * quarantine/       segments in which the broker found corruption
+ * repair-N/         the report and the original files of a journal repair
  * admin.sock        the admin socket, while a broker runs
  * users.yaml        users and password hashes; users.yaml.lock guards updates
  * sluicemq.lock     the owner's process id in decimal; the locked byte is at offset 2^62
@@ -36,6 +39,8 @@ import java.util.stream.Stream;
  * <p>Invariant: a non-empty directory is never written to unless it has a valid format file.
  */
 public final class DataDirectory implements AutoCloseable {
+
+    public static final String JOURNAL_DIRECTORY = "log";
 
     static final String FORMAT_FILE = "sluicemq.format";
     static final String LOCK_FILE = "sluicemq.lock";
@@ -138,7 +143,7 @@ public final class DataDirectory implements AutoCloseable {
             Matcher matcher = FORMAT_PATTERN.matcher(text);
             if (!matcher.matches()) {
                 throw new DataDirectoryException("cannot use data directory " + path + ": " + file
-                        + " is corrupt: expected '" + FORMAT_TEXT + FORMAT + "'");
+                        + " is corrupt: expected '" + FORMAT_TEXT + FORMAT + "'" + repairHint(path));
             }
             int format = Integer.parseInt(matcher.group(1));
             if (format != FORMAT) {
@@ -155,10 +160,26 @@ public final class DataDirectory implements AutoCloseable {
                     .toList();
             if (!foreign.isEmpty()) {
                 throw new DataDirectoryException(path + " is not a SluiceMQ data directory: it contains "
-                        + foreign.getFirst() + " but no " + FORMAT_FILE + "; use an empty or new directory");
+                        + foreign.getFirst() + " but no " + FORMAT_FILE + "; use an empty or new directory"
+                        + repairHint(path));
             }
         }
         return false;
+    }
+
+    private static String repairHint(Path path) throws IOException {
+        Path journal = path.resolve(JOURNAL_DIRECTORY);
+        return Files.isDirectory(journal) && JournalInspector.hasSegments(journal)
+                ? "; to restore the file, run 'sluicemq journal repair " + path + "'"
+                : "";
+    }
+
+    /** Whether the format file is missing or corrupt. One of another version is neither. */
+    public static boolean isFormatFileLost(Path path) throws IOException {
+        Path file = path.resolve(FORMAT_FILE);
+        return !Files.exists(file)
+                || Files.size(file) > MAX_FORMAT_BYTES
+                || !FORMAT_PATTERN.matcher(readLatin1(file)).matches();
     }
 
     private static String readLatin1(Path file) throws IOException {
@@ -223,7 +244,7 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     /** Writes the format file atomically. */
-    private static void writeFormat(Path path) throws IOException {
+    static void writeFormat(Path path) throws IOException {
         Path temp = path.resolve(NEW_FORMAT_FILE);
         ByteBuffer text = ByteBuffer.wrap((FORMAT_TEXT + FORMAT + "\n").getBytes(StandardCharsets.US_ASCII));
         try (FileChannel channel = FileChannel.open(

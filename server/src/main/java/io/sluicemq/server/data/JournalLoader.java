@@ -1,6 +1,7 @@
 package io.sluicemq.server.data;
 
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Plural;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.StorageConfig;
@@ -26,7 +27,6 @@ public final class JournalLoader {
 
     private static final Logger LOG = LoggerFactory.getLogger(JournalLoader.class);
 
-    private static final String JOURNAL_DIRECTORY = "log";
     /** Record space for routing keys, queue ids and history, in addition to the message body and header. */
     private static final int MAX_RECORD_OVERHEAD_BYTES = 4 << 20;
 
@@ -40,7 +40,7 @@ public final class JournalLoader {
     public static RecoveredBrokerState open(
             DataDirectory dir, StorageConfig config, List<String> virtualHosts, LimitsConfig limits)
             throws DataDirectoryException {
-        Path path = dir.path().resolve(JOURNAL_DIRECTORY);
+        Path path = dir.path().resolve(DataDirectory.JOURNAL_DIRECTORY);
         String prefix = "cannot use the journal in " + path + ": ";
         long startNanos = System.nanoTime();
         RecoveredBrokerState store;
@@ -66,7 +66,7 @@ public final class JournalLoader {
         return store;
     }
 
-    private static String reason(IOException e) {
+    static String reason(IOException e) {
         return switch (e) {
             case AccessDeniedException denied -> "permission denied for " + denied.getFile();
             case FileSystemException failure when failure.getReason() == null ->
@@ -94,10 +94,10 @@ public final class JournalLoader {
     private static void report(RecoveredBrokerState store, Path path, long nanos) {
         RecoveryReport found = store.report();
         LogEvent.JOURNAL_RECOVERED.log(LOG,
-                "Recovered journal {}: {} queues, {} messages; checkpoint at {}, replayed {} MiB in {} ms",
+                "Recovered journal {}: {}, {}; checkpoint at {}, replayed {} MiB in {} ms",
                 path,
-                store.queues(),
-                store.messages(),
+                Plural.of(store.queues(), "queue"),
+                Plural.of(store.messages(), "message"),
                 found.checkpoint(),
                 found.scannedBytes() >> 20,
                 TimeUnit.NANOSECONDS.toMillis(nanos));

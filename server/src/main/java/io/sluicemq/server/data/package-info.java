@@ -1,2 +1,2 @@
-/** The data directory: format check, locking and opening the journal. */
+/** The data directory: format check, locking, opening the journal, quarantine, repair and backup. */
 package io.sluicemq.server.data;

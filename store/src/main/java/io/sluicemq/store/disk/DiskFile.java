@@ -17,6 +17,15 @@ public interface DiskFile extends Closeable {
     /** Reads until {@code target} is full or the file ends; returns the byte count. */
     int read(ByteBuffer target, long offset) throws IOException;
 
+    /** Copies the first bytes of this file, or all if it is shorter, to the same offsets in {@code target}. */
+    default void copyTo(DiskFile target, long lengthBytes) throws IOException {
+        ByteBuffer buffer = ByteBuffer.allocate(256 << 10);
+        for (long offset = 0; offset < lengthBytes; offset += buffer.capacity()) {
+            read(buffer.clear().limit((int) Math.min(buffer.capacity(), lengthBytes - offset)), offset);
+            target.write(buffer.flip(), offset);
+        }
+    }
+
     /** Allocates the range on disk and fills it with zeros. */
     void allocateZeros(long offset, long lengthBytes) throws IOException;
 

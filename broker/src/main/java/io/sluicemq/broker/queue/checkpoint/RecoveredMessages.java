@@ -145,8 +145,8 @@ public final class RecoveredMessages {
 
     public interface RecordRetainer {
 
-        /** Retains a surviving message's journal record; returns false if the record no longer exists. */
-        boolean retain(long position, int share);
+        /** Retains a surviving message's journal record. */
+        void retain(long position, int share);
     }
 
     /** Applies removals and moves and drops duplicates. {@code moves} is negative for an unmoved record. */
@@ -164,7 +164,6 @@ public final class RecoveredMessages {
                 continue;
             }
             boolean unchanged = removed.isEmpty() && !anyMoves && duplicates.isEmpty();
-            LongHashSet lost = new LongHashSet();
             PagedIndex remaining = unchanged ? found : new PagedIndex();
             int[] count = expiring;
             int priority = level;
@@ -173,10 +172,7 @@ public final class RecoveredMessages {
                 if (at == MISSING || duplicates.contains(at) && !seen.add(at)) {
                     return;
                 }
-                if (!out.retain(at, share)) {
-                    lost.add(at);
-                    return;
-                }
+                out.retain(at, share);
                 if (expires != QueueEntry.NEVER) {
                     count[priority]++;
                 }
@@ -187,13 +183,14 @@ public final class RecoveredMessages {
                     remaining.append(at, share, headerBytes, bodyBytes, expires, null);
                 }
             });
-            levels[level] = unchanged && !lost.isEmpty() ? without(lost, found) : remaining;
+            levels[level] = remaining;
         }
         // After the ready messages, so that one that was already due is not scheduled again.
         List<ScheduledMessage> stillScheduled = new ArrayList<>(scheduled.size());
         for (ScheduledMessage entry : scheduled) {
             long at = finalPosition(entry.location, moves);
-            if (at != MISSING && (!duplicates.contains(at) || seen.add(at)) && out.retain(at, entry.share)) {
+            if (at != MISSING && (!duplicates.contains(at) || seen.add(at))) {
+                out.retain(at, entry.share);
                 if (at != entry.location && entry.location <= deliveredUpTo) {
                     stillFailed.put(at, 0);
                 }
@@ -209,16 +206,6 @@ public final class RecoveredMessages {
             }
         });
         failed = stillFailed;
-    }
-
-    private static PagedIndex without(LongHashSet lost, PagedIndex found) {
-        PagedIndex remaining = new PagedIndex();
-        found.forEach((position, share, headerBytes, bodyBytes, expires, message) -> {
-            if (!lost.contains(position)) {
-                remaining.append(position, share, headerBytes, bodyBytes, expires, null);
-            }
-        });
-        return remaining;
     }
 
     private long finalPosition(long position, LongUnaryOperator moves) {

@@ -47,6 +47,13 @@ public interface QueueJournal {
     /** Reserves {@code bytes} of message memory, then reads asynchronously; the callback runs on the queue's loop. */
     void read(long[] positions, int count, long bytes, MessageReadCallback callback);
 
+    /**
+     * Reports and counts a message whose read failed because its record is corrupt. The caller must then remove it.
+     *
+     * @return false if the failure has another cause, so that the read should be retried
+     */
+    boolean quarantine(IOException failure);
+
     /** Receives messages in the requested order. */
     interface MessageReadCallback {
 

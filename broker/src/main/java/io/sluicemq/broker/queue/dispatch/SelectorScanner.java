@@ -352,7 +352,7 @@ final class SelectorScanner {
             dispatcher.whileDispatching(this::offer);
             batch = null;
             if (failure != null && messages.size() == offeredFromJournal() && failedRecordHasNotMoved()) {
-                pager.onScanFailed(failure);
+                pager.onReadFailed(level, sequences[offered], failure);
             }
             ConsumerCursor cursor = reader.cursor();
             cursor.batch = Math.clamp(2L * offered, ConsumerCursor.MIN_BATCH, MAX_BATCH);

@@ -492,7 +492,8 @@ public final class QueuePager implements PagedMessageExpiry {
             messages.add(message);
         }
 
-        private boolean failedRecordHasNotMoved(long[] requested, int failed) {
+        /** Ignores the failure if the message has since been removed, or moved by compaction. */
+        private void onFailed(int failed, IOException failure) {
             int index = 0;
             for (int read = 0; index < count; index++) {
                 if (locations[index] != PagedIndex.IN_MEMORY && read++ == failed) {
@@ -500,9 +501,12 @@ public final class QueuePager implements PagedMessageExpiry {
                 }
             }
             PagedIndex backlog = ready.paged(level);
-            return index < count
+            if (index < count
+                    && backlog != null
                     && backlog.contains(sequences[index])
-                    && PagedIndex.position(backlog.location(sequences[index])) == requested[failed];
+                    && PagedIndex.position(backlog.location(sequences[index])) == positions[failed]) {
+                onReadFailed(level, sequences[index], failure);
+            }
         }
 
         @Override
@@ -546,9 +550,8 @@ public final class QueuePager implements PagedMessageExpiry {
             }
             loading = -1;
             updateMemoryUsage();
-            if (failure != null && failedRecordHasNotMoved(positions, next)) {
-                logReadFailure(failure);
-                backOff();
+            if (failure != null) {
+                onFailed(read, failure);
             }
             onReadCompleted.run();
             if (!queue.isRemoved()) {
@@ -670,10 +673,23 @@ public final class QueuePager implements PagedMessageExpiry {
                 : Math.clamp(queue.memory().maxResidentBytes() / 2, MIN_BATCH_BYTES, BATCH_BYTES);
     }
 
-    /** Backs off after a read failure that compaction does not explain. */
-    public void onScanFailed(IOException failure) {
-        logReadFailure(failure);
-        backOff();
+    /** Handles a read failure that compaction does not explain: removes a corrupt message, otherwise backs off. */
+    public void onReadFailed(int level, long sequence, IOException failure) {
+        if (!queue.journal().quarantine(failure)) {
+            logReadFailure(failure);
+            backOff();
+            return;
+        }
+        List<RemovedPagedMessage> removed = new ArrayList<>(1);
+        ready.paged(level).remove(sequence, (location, share, headerBytes, bodyBytes, expires, message) ->
+                removed.add(new RemovedPagedMessage(level, location, share, headerBytes, bodyBytes, expires, null,
+                        charges.take(PagedIndex.position(location)))));
+        RemovedPagedMessage corrupt = removed.getFirst();
+        ready.addPagedCount(-1);
+        mapper.onRemoved(PagedIndex.position(corrupt.location), corrupt.bodyBytes, corrupt.expiresAtMillis);
+        dequeue.removeFromJournal(corrupt.location, corrupt.share, false, null);
+        dequeue.releaseAccounts(sizeBytes(corrupt.headerBytes, corrupt.bodyBytes), corrupt.charge);
+        updateMemoryUsage();
     }
 
     private void logReadFailure(IOException failure) {
@@ -758,7 +774,7 @@ public final class QueuePager implements PagedMessageExpiry {
         if (dequeue.deadLetterBacklog().size() > 0 || deadLetters && queue.deadLetters().hasBlockedDeadLetters()) {
             return; // the timer is set again afterwards
         }
-        List<ExpiredPagedMessage> due = new ArrayList<>();
+        List<RemovedPagedMessage> due = new ArrayList<>();
         for (int level = 0; level < ready.levels() && due.size() < EXPIRY_BATCH; level++) {
             PagedIndex index = ready.paged(level);
             if (index == null || loading == level) {
@@ -768,7 +784,7 @@ public final class QueuePager implements PagedMessageExpiry {
             int max = EXPIRY_BATCH - due.size();
             index.removeExpired(nowMillis, 0, max,
                     (sequence, location, share, headerBytes, bodyBytes, expires, message) -> {
-                        due.add(new ExpiredPagedMessage(
+                        due.add(new RemovedPagedMessage(
                                 priority, location, share, headerBytes, bodyBytes, expires, message,
                                 message == null ? charges.take(PagedIndex.position(location)) : message.charge()));
                         ready.addPagedCount(-1);
@@ -780,11 +796,11 @@ public final class QueuePager implements PagedMessageExpiry {
     }
 
     /** @param message null unless pinned */
-    private record ExpiredPagedMessage(
+    private record RemovedPagedMessage(
             int level, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis, Message message,
             MessageCapacityCharge charge) {}
 
-    private void expire(ExpiredPagedMessage expired, boolean deadLetters) {
+    private void expire(RemovedPagedMessage expired, boolean deadLetters) {
         int bytes = sizeBytes(expired.headerBytes, expired.bodyBytes);
         if (expired.message != null) {
             queue.memory().release(expired.message);

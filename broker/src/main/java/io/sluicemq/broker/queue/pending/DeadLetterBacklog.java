@@ -195,6 +195,15 @@ public final class DeadLetterBacklog {
         queue.deadLetters().deadLetter(message, first.reason, position, first.share, first.completion);
     }
 
+    private void dropFirst() {
+        WaitingDeadLetter first = waiting.removeFirst();
+        long position = journaled.completeDeadLetter(PagedIndex.position(first.location));
+        long location = PagedIndex.isTransient(first.location) ? position + PagedIndex.TRANSIENT : position;
+        dequeue.removeFromJournal(location, first.share, false, first.completion);
+        addMemory(-first.memoryBytes());
+        dequeue.releaseAccounts(first.sizeBytes, first.charge);
+    }
+
     /** Sends the first waiting dead letters after reading those that are paged out. */
     private final class DeadLetterBatch implements QueueJournal.MessageReadCallback {
 
@@ -241,11 +250,14 @@ public final class DeadLetterBacklog {
                 sendFirst(first.message == null ? messages.removeFirst().charge(first.charge) : first.message);
             }
             // If compaction has moved the record, the read is repeated at once.
-            if (failure != null && currentPosition(waiting.getFirst()) == positions[read]) {
+            if (failure == null || currentPosition(waiting.getFirst()) != positions[read]) {
+                finish();
+            } else if (queue.journal().quarantine(failure)) {
+                dropFirst();
+                finish();
+            } else {
                 onReadFailed.accept(failure);
                 queue.loop().schedule(RETRY_NANOS, this::finish);
-            } else {
-                finish();
             }
         }
 

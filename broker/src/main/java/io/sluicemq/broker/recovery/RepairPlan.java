@@ -1,0 +1,177 @@
+package io.sluicemq.broker.recovery;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.base.Plural;
+import io.sluicemq.broker.journal.CommitRecord;
+import io.sluicemq.broker.journal.JournalRecordType;
+import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.journal.QueueUpdateRecord;
+import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.store.JournalSalvage;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Map;
+
+/**
+ * The corrections that make the queues consistent with the intact records of a corrupt journal: lost messages are
+ * removed, and messages that have lost their queue or their commit go to new {@code lost+found} queues.
+ */
+public final class RepairPlan {
+
+    private static final String LOST_AND_FOUND = "lost+found.";
+
+    private final JournalSalvage salvage;
+    private final List<ByteBuffer> chunks = new ArrayList<>();
+    private final List<String> findings;
+    /** Why each new queue exists, by queue id. */
+    private final Map<Long, String> newQueues = new HashMap<>();
+
+    private long kept;
+    private long lost;
+
+    private RepairPlan(JournalSalvage salvage) {
+        this.salvage = salvage;
+        this.findings = new ArrayList<>(salvage.findings());
+    }
+
+    /**
+     * Replays the journal without modifying it.
+     *
+     * @param virtualHost for new queues; null for the journal's only virtual host, or else "/"
+     * @throws IOException if the journal is unreadable or contains records unknown to this version
+     */
+    public static RepairPlan of(JournalSalvage salvage, String virtualHost) throws IOException {
+        RepairPlan plan = new RepairPlan(salvage);
+        try {
+            if (salvage.hasGapAfter(0)) {
+                plan.adoptOrphans(virtualHost);
+            }
+            plan.removeLost();
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
+        }
+        return plan;
+    }
+
+    private void adoptOrphans(String virtualHost) throws IOException {
+        JournalReplayer replayer = new JournalReplayer();
+        OrphanCollector orphans = new OrphanCollector(salvage, replayer);
+        salvage.forEachCoveredRecord(orphans::trackTransactions);
+        salvage.replay(List.of(), orphans);
+        String defaultHost = replayer.hosts().size() == 1 ? replayer.hosts().iterator().next() : "/";
+        String host = virtualHost == null ? defaultHost : virtualHost;
+        long[] transactionQueue = {orphans.highestQueueId() + 1};
+        for (RecoveredQueue queue : replayer.queues()) {
+            if (orphans.queueIds.remove(queue.id()) && !orphans.copies.isEmpty()) {
+                declare(queue.host(), queue.id(), queue.spec(), queue.declaredBy()); // must precede the copies
+            }
+        }
+        orphans.queueIds.forEach(id -> declareNew(host, id, "queue-", "the declaration of their queue is lost"));
+        List<CommitRecord.Publish> publishes = new ArrayList<>(orphans.copies.values());
+        if (!orphans.inDoubt.isEmpty()) {
+            declareNew(host, transactionQueue[0], "transactions-", "their transaction may or may not have committed");
+        }
+        for (CommitRecord.Publish each : orphans.inDoubt.values()) {
+            publishes.add(new CommitRecord.Publish(each.position(), each.payloadBytes(), each.priority(),
+                    each.bodyBytes(), each.publishedMillis(), Message.NO_TTL, 0, transactionQueue));
+        }
+        commit(publishes, new QueueUpdateRecord());
+    }
+
+    private void declareNew(String host, long id, String kind, String reason) {
+        newQueues.put(id, reason);
+        declare(host, id, new QueueSpec(LOST_AND_FOUND + kind + id, true, false, false, Map.of()), null);
+    }
+
+    private void declare(String host, long id, QueueSpec spec, String user) {
+        byte[] record = new TopologyRecord.QueueDeclared(
+                host, id, spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), user, spec.arguments())
+                .encode();
+        chunks.add(chunk(JournalRecordType.TOPOLOGY, record.length).put(record).flip());
+    }
+
+    private void removeLost() throws IOException {
+        JournalReplayer replayer = new JournalReplayer();
+        salvage.replay(chunks, replayer);
+        addCorruptMessages(replayer);
+        replayer.retainLive((position, payloadBytes) -> {});
+        QueueUpdateRecord removals = new QueueUpdateRecord();
+        for (RecoveredQueue queue : replayer.queues()) {
+            LongSummaryStatistics positions = new LongSummaryStatistics();
+            queue.messages().forEachPosition(position -> {
+                if (!salvage.isIntact(position)) {
+                    removals.removed(queue.id(), position);
+                    positions.accept(position);
+                }
+            });
+            report(queue, positions);
+        }
+        commit(List.of(), removals);
+    }
+
+    /** No checkpoint lists these messages, so only their corrupt records can tell the report which queue lost them. */
+    private void addCorruptMessages(JournalReplayer replayer) throws IOException {
+        salvage.forEachCorruptRecord((position, type, prefix) -> {
+            for (RecoveredQueue queue : replayer.queues()) {
+                if (type == JournalRecordType.MESSAGE && MessageRecord.namesQueue(prefix, queue.id())) {
+                    queue.messages().onPublished(position, 0, 0, 0, 0, 0, Message.NO_TTL, 0);
+                    queue.messages().markPossibleDuplicate(position);
+                }
+            }
+        });
+    }
+
+    private void report(RecoveredQueue queue, LongSummaryStatistics lostPositions) {
+        long count = lostPositions.getCount();
+        long intact = queue.messages().size() - count;
+        lost += count;
+        kept += intact;
+        String name = "queue '" + queue.spec().name() + "' of virtual host '" + queue.host() + "'";
+        if (count > 0) {
+            findings.add("LOST " + Plural.of(count, "message") + " of " + name + ", at position 0x"
+                    + Long.toHexString(lostPositions.getMin())
+                    + (count == 1 ? "" : " to 0x" + Long.toHexString(lostPositions.getMax())));
+        }
+        if (newQueues.containsKey(queue.id())) {
+            findings.add("FOUND " + Plural.of(intact, "message") + ", placed in " + name + ": "
+                    + newQueues.get(queue.id()));
+        }
+    }
+
+    private void commit(List<CommitRecord.Publish> publishes, QueueUpdateRecord updates) {
+        ByteBuffer chunk = chunk(JournalRecordType.COMMIT, CommitRecord.length(publishes, updates));
+        CommitRecord.encode(chunk, publishes, updates);
+        chunks.add(chunk.flip());
+    }
+
+    private static ByteBuffer chunk(int recordType, int payloadBytes) {
+        return ByteBuffer.allocate(2 + payloadBytes).order(ByteOrder.LITTLE_ENDIAN)
+                .put(CheckpointChunkType.REPAIR).put((byte) recordType);
+    }
+
+    /** The checkpoint chunks for {@link JournalSalvage#rewrite}. */
+    public List<ByteBuffer> chunks() {
+        return List.copyOf(chunks);
+    }
+
+    /** One line for each corrupt range and each affected queue; empty if no data is corrupt or missing. */
+    public List<String> findings() {
+        return List.copyOf(findings);
+    }
+
+    /** The totals, as one line. */
+    public String summary() {
+        return Plural.of(kept, "message") + " salvaged, " + lost + " known to be lost."
+                + (salvage.hasGapAfter(0)
+                        ? " Ranges that no checkpoint covers may have held other messages, acknowledgements or"
+                                + " declarations."
+                        : "");
+    }
+}

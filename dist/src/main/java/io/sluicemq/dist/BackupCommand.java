@@ -1,0 +1,45 @@
+package io.sluicemq.dist;
+
+import io.sluicemq.server.data.DataDirectoryBackup;
+import java.nio.file.Path;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code sluicemq backup}: an online backup of a data directory. */
+@Command(
+        name = "backup",
+        mixinStandardHelpOptions = true,
+        sortOptions = false,
+        description = "Back up the data directory of a running or stopped broker.",
+        footer = {
+            "",
+            "The backup is a verified data directory with the users and every unconsumed",
+            "message that was confirmed before the command started. To restore, serve a copy.",
+            "Exit codes: 0 complete, 1 failed or corrupt, 2 unusable source or target.",
+            "",
+            "  sluicemq backup --data data backups/monday"
+        })
+final class BackupCommand implements Callable<Integer> {
+
+    @Spec
+    private CommandSpec spec;
+
+    @Option(names = "--data", paramLabel = "DIR", defaultValue = "data", description = "Data directory (default: data).")
+    private Path data;
+
+    @Option(names = "--users-file", paramLabel = "FILE", description = "Users file, if it is outside the data directory.")
+    private Path usersFile;
+
+    @Parameters(paramLabel = "TARGET", description = "New or empty directory.")
+    private Path target;
+
+    @Override
+    public Integer call() {
+        return DataDirectoryBackup.run(
+                data, target, usersFile, spec.commandLine().getOut(), spec.commandLine().getErr());
+    }
+}
