@@ -14,6 +14,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Random;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -38,6 +40,7 @@ import picocli.CommandLine.Spec;
 public final class CrashCampaign implements Callable<Integer> {
 
     private static final int MIN_LOAD_MILLIS = 300;
+    private static final int QUICK_MILLIS = 150;
     private static final int BACKLOG_LIMIT = 2_000;
     private static final Pattern TRUNCATION = Pattern.compile("\\b(torn|truncated)\\b", Pattern.CASE_INSENSITIVE);
 
@@ -73,6 +76,11 @@ public final class CrashCampaign implements Callable<Integer> {
 
     @Option(names = "--copy", description = "Copy the data directory before each restart, for inspection.")
     private boolean copy;
+
+    @Option(names = "--quick",
+            description = "Minimize the time per round: 1 MiB segments, only kills, and at most "
+                    + QUICK_MILLIS + " ms of load after the first confirm.")
+    private boolean quick;
 
     private final PrintStream out;
     private final CrashReport findings = new CrashReport();
@@ -119,13 +127,16 @@ public final class CrashCampaign implements Callable<Integer> {
         Path workDir = dir == null ? Files.createTempDirectory("sluicemq-crash-") : Files.createDirectories(dir);
         String repeat =
                 "test/run crash --rounds " + rounds + " --seed " + chosen + " --max-load-millis " + maxLoadMillis
-                        + (sync == null ? "" : " --sync " + sync.name().toLowerCase(Locale.ROOT))
+                        + (quick ? " --quick" : "")
+                + (sync == null ? "" : " --sync " + sync.name().toLowerCase(Locale.ROOT))
                         + (config == null ? "" : " --config " + config);
         out.println("Running in " + workDir + "; to repeat: " + repeat);
+        KillableBrokerProcess.command(); // creates the AOT cache
+        long startNanos = System.nanoTime();
         runRounds(workDir, new Random(chosen));
+        findings.count("milliseconds per round", (System.nanoTime() - startNanos) / 1_000_000 / rounds);
         findings.count("messages sent to queues", ledger.copies());
-        findings.counts().forEach((text, count) -> out.printf("%,12d  %s%n", count, text));
-        findings.faults().forEach(fault -> out.println("FAULT: " + fault));
+        findings.print(out);
         if (findings.faultCount() == 0) {
             out.println("No confirmed message was lost and no settled message reappeared.");
             delete(workDir);
@@ -160,9 +171,9 @@ public final class CrashCampaign implements Callable<Integer> {
         String[] options = options(workDir);
         for (int round = 1; round <= rounds + 1 && findings.faultCount() == 0; round++) {
             boolean afterGracefulStop = round > 1 && endedGracefully;
-            if (round > 1 && random.nextInt(4) == 0) {
+            if (round > 1 && random.nextInt(quick ? 16 : 4) == 0) {
                 afterGracefulStop = false;
-                KillableBrokerProcess.startAndKill(log(workDir), random.nextInt(1_500), options);
+                KillableBrokerProcess.startAndKill(log(workDir), random.nextInt(quick ? 600 : 1_500), options);
                 inspectLog(workDir, false);
                 findings.count("brokers killed while they started");
             }
@@ -184,6 +195,9 @@ public final class CrashCampaign implements Callable<Integer> {
 
     private String[] options(Path workDir) throws IOException {
         List<String> options = new ArrayList<>(List.of("--data", workDir.resolve("data").toString()));
+        if (quick) {
+            options.addAll(List.of("--set", "storage.segment-size=1MiB"));
+        }
         Path file = config;
         if (sync != null) {
             file = Files.writeString(workDir.resolve("broker.yaml"),
@@ -216,13 +230,19 @@ public final class CrashCampaign implements Callable<Integer> {
     }
 
     private void end(KillableBrokerProcess broker, int round, Random random) throws IOException, InterruptedException {
-        long millis = MIN_LOAD_MILLIS + random.nextInt(maxLoadMillis - MIN_LOAD_MILLIS + 1);
-        boolean graceful = round > rounds || random.nextInt(6) == 0;
+        long millis = quick
+                ? random.nextInt(QUICK_MILLIS + 1)
+                : MIN_LOAD_MILLIS + random.nextInt(maxLoadMillis - MIN_LOAD_MILLIS + 1);
+        boolean graceful = round > rounds || (!quick && random.nextInt(6) == 0);
+        CountDownLatch confirmed = findings.next("confirmed");
         // The last start only verifies.
         CrashWorkload load =
                 CrashWorkload.start(round > rounds ? List.of() : clients, broker.port(), new Random(random.nextLong()),
                         findings);
         if (round <= rounds) {
+            if (quick && !confirmed.await(1, TimeUnit.MINUTES)) {
+                findings.fault("no publish was confirmed within a minute");
+            }
             load.runFor(millis);
         }
         if (!broker.isAlive()) {
@@ -278,7 +298,7 @@ public final class CrashCampaign implements Callable<Integer> {
         });
     }
 
-    private static void delete(Path tree) throws IOException {
+    static void delete(Path tree) throws IOException {
         if (!Files.exists(tree)) {
             return;
         }

@@ -18,12 +18,16 @@ interface CrashLoadClient {
 
     /** Connects without automatic recovery. */
     static Connection connect(int port) throws IOException, TimeoutException {
+        return factory(port).newConnection();
+    }
+
+    static ConnectionFactory factory(int port) {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setHost("127.0.0.1");
         factory.setPort(port);
         factory.setAutomaticRecoveryEnabled(false);
         factory.setRequestedHeartbeat(0);
-        return factory.newConnection();
+        return factory;
     }
 
     /** Returns a per-message processing time in nanoseconds: often zero, otherwise enough to build a backlog. */

@@ -1,5 +1,6 @@
 package io.sluicemq.crash;
 
+import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -7,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.regex.Pattern;
 
@@ -18,6 +20,7 @@ final class CrashReport {
     private static final Pattern NUMBERS = Pattern.compile("\\d+");
 
     private final Map<String, LongAdder> counts = new ConcurrentHashMap<>();
+    private final Map<String, CountDownLatch> awaited = new ConcurrentHashMap<>();
     private final Map<String, List<String>> faults = new LinkedHashMap<>();
     private final Map<String, Long> faultCounts = new HashMap<>();
 
@@ -27,6 +30,15 @@ final class CrashReport {
 
     void count(String text, long times) {
         counts.computeIfAbsent(text, key -> new LongAdder()).add(times);
+        CountDownLatch latch = awaited.remove(text);
+        if (latch != null) {
+            latch.countDown();
+        }
+    }
+
+    /** Returns a latch that opens when the event is next counted. */
+    CountDownLatch next(String text) {
+        return awaited.computeIfAbsent(text, key -> new CountDownLatch(1));
     }
 
     Map<String, Long> counts() {
@@ -55,6 +67,11 @@ final class CrashReport {
             }
         });
         return all;
+    }
+
+    void print(PrintStream out) {
+        counts().forEach((text, count) -> out.printf("%,12d  %s%n", count, text));
+        faults().forEach(fault -> out.println("FAULT: " + fault));
     }
 
     synchronized long faultCount() {

@@ -24,7 +24,7 @@ final class KillableBrokerProcess implements AutoCloseable {
 
     private static final long START_TIMEOUT_SECONDS = 60;
     private static final long STOP_TIMEOUT_SECONDS = 30;
-    private static final Pattern READY =
+    static final Pattern READY =
             Pattern.compile("SluiceMQ ready in (\\d+) ms: amqp://127\\.0\\.0\\.1:(\\d+) .*");
 
     private static final TestBrokerAotCache JVM = new TestBrokerAotCache("-Xmx256m", "-XX:+UseSerialGC",

@@ -1,5 +1,7 @@
 package io.sluicemq.crash;
 
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
 import io.sluicemq.dist.Main;
 import java.io.BufferedReader;
 import java.io.File;
@@ -10,6 +12,8 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.regex.Matcher;
 import java.util.stream.Stream;
 
 /**
@@ -63,6 +67,10 @@ final class TestBrokerAotCache {
         Process process = new ProcessBuilder(training).redirectError(log.toFile()).start();
         try (BufferedReader out = process.inputReader()) {
             String ready = out.readLine();
+            Matcher matcher = KillableBrokerProcess.READY.matcher(String.valueOf(ready));
+            if (matcher.matches()) {
+                train(Integer.parseInt(matcher.group(2)));
+            }
             process.toHandle().destroy();
             if (ready == null || !process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS) || Files.size(cache) == 0) {
                 throw new IOException("failed to create the AOT cache: " + Files.readString(log));
@@ -71,6 +79,29 @@ final class TestBrokerAotCache {
             process.destroyForcibly();
         }
         return List.copyOf(with(List.of("-XX:AOTCache=" + cache, QUIET)));
+    }
+
+    /** Adds the classes for logins, publishes, deliveries and transactions to the cache. */
+    private static void train(int port) throws IOException, InterruptedException {
+        try (Connection connection = CrashLoadClient.connect(port)) {
+            Channel channel = connection.createChannel();
+            WorkloadQueues.declare(channel);
+            channel.confirmSelect();
+            InProcessBroker.publish(channel, WorkloadQueues.FANOUT, "", 0, 300_000);
+            channel.waitForConfirmsOrDie(InProcessBroker.TIMEOUT_MILLIS);
+            QueueContentReader.read(connection, new CrashReport());
+            Channel transacted = connection.createChannel();
+            transacted.txSelect();
+            String queue = WorkloadQueues.SPREAD.getFirst();
+            InProcessBroker.publish(transacted, "", queue, 1, 100);
+            transacted.txCommit();
+            transacted.basicAck(transacted.basicGet(queue, false).getEnvelope().getDeliveryTag(), false);
+            transacted.txCommit();
+            channel.queueDelete(queue);
+            channel.exchangeDelete(WorkloadQueues.FANOUT);
+        } catch (TimeoutException e) {
+            throw new IOException("the broker did not respond while the AOT cache was trained", e);
+        }
     }
 
     private List<String> with(List<String> options) {

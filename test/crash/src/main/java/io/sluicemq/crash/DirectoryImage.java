@@ -1,0 +1,119 @@
+package io.sluicemq.crash;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
+
+/** The files of a data directory by relative path, with a record parser that shares no code with the broker's. */
+record DirectoryImage(NavigableMap<String, byte[]> files) {
+
+    static final int MESSAGE = 1;
+    static final int BODY = 2;
+    static final int COMMIT = 3;
+    static final int TOPOLOGY = 5;
+    static final int MOVED = 252;
+    static final int MARK = 253;
+
+    private static final int HEADER_BYTES = 12;
+
+    /**
+     * @param syncedOffset how far the file was synced when the record was written
+     * @param messageId -1 unless the record holds a {@link VerifiableBody}
+     */
+    record StoredRecord(String file, int offset, int end, int type, int syncedOffset, long messageId) {}
+
+    /** Omits the lock file, because closing it would release this process's lock. */
+    static DirectoryImage read(Path data) throws IOException {
+        NavigableMap<String, byte[]> files = new TreeMap<>();
+        for (Path directory : List.of(data, data.resolve("log"))) {
+            try (Stream<Path> listing = Files.list(directory)) {
+                for (Path file : listing.filter(Files::isRegularFile).toList()) {
+                    try {
+                        if (!file.endsWith("sluicemq.lock")) {
+                            files.put(data.relativize(file).toString(), Files.readAllBytes(file));
+                        }
+                    } catch (NoSuchFileException e) {
+                        return read(data); // a running broker deleted it
+                    }
+                }
+            }
+        }
+        return new DirectoryImage(files);
+    }
+
+    /** Waits until a running broker has written its idle marker, and returns what {@code kill -9} would leave. */
+    static DirectoryImage readWhenIdle(Path data) throws IOException, TimeoutException {
+        long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(InProcessBroker.TIMEOUT_MILLIS);
+        while (System.nanoTime() - deadline < 0) {
+            DirectoryImage image = read(data);
+            if (image.hasSameContent(read(data)) && image.records().getLast().type() == MARK) {
+                return image;
+            }
+        }
+        throw new TimeoutException("the journal in " + data + " does not become idle");
+    }
+
+    boolean hasSameContent(DirectoryImage other) {
+        return files.keySet().equals(other.files.keySet())
+                && files.keySet().stream().allMatch(name -> Arrays.equals(files.get(name), other.files.get(name)));
+    }
+
+    /** Returns a copy in which one file has other content, or is absent if {@code content} is null. */
+    DirectoryImage with(String file, byte[] content) {
+        NavigableMap<String, byte[]> copy = new TreeMap<>(files);
+        copy.compute(file, (name, before) -> content);
+        return new DirectoryImage(copy);
+    }
+
+    /** Replaces the directory. */
+    void writeTo(Path data) throws IOException {
+        CrashCampaign.delete(data);
+        Files.createDirectories(data.resolve("log"));
+        for (Map.Entry<String, byte[]> file : files.entrySet()) {
+            Files.write(data.resolve(file.getKey()), file.getValue());
+        }
+    }
+
+    List<String> segments() {
+        return files.keySet().stream().filter(name -> name.endsWith(".log")).toList();
+    }
+
+    /** Parses an intact journal. */
+    List<StoredRecord> records() {
+        List<StoredRecord> records = new ArrayList<>();
+        for (String name : segments()) {
+            ByteBuffer in = ByteBuffer.wrap(files.get(name)).order(ByteOrder.LITTLE_ENDIAN);
+            for (int at = 4096; at < in.limit() && in.getInt(at) != 0; at += (in.getInt(at) + 7) & -8) {
+                int end = at + in.getInt(at);
+                int type = in.get(at + 8) & 0xFF;
+                long id = -1;
+                if (type == MESSAGE || type == BODY || type == MOVED) {
+                    int bodyBytes = in.getInt(at + (type == MOVED ? 2 : 1) * HEADER_BYTES + 4);
+                    id = bodyBytes < VerifiableBody.MIN_BYTES ? -1 : Long.reverseBytes(in.getLong(end - bodyBytes));
+                }
+                records.add(new StoredRecord(name, at, end, type, at - 8 * (in.getInt(at + 8) >>> 8), id));
+            }
+        }
+        return records;
+    }
+
+    /** Whether a record of this image is unchanged in another one. */
+    boolean isIntactIn(DirectoryImage other, StoredRecord record) {
+        byte[] content = other.files.get(record.file);
+        return content != null
+                && content.length >= record.end
+                && Arrays.equals(content, record.offset, record.end, files.get(record.file), record.offset, record.end);
+    }
+}

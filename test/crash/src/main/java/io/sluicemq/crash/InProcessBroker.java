@@ -1,0 +1,101 @@
+package io.sluicemq.crash;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.DefaultSaslConfig;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.server.config.StorageConfigKeys;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeoutException;
+
+/** An embedded broker with 1 MiB segments and one client connection. */
+final class InProcessBroker implements AutoCloseable {
+
+    static final int TIMEOUT_MILLIS = 30_000;
+
+    final SluiceMQ broker;
+    final Connection connection;
+    /** In confirm mode. */
+    final Channel channel;
+
+    InProcessBroker(Path data) throws IOException, TimeoutException {
+        this(builder(data));
+    }
+
+    InProcessBroker(SluiceMQBuilder builder) throws IOException, TimeoutException {
+        broker = builder.start();
+        try {
+            ConnectionFactory factory = CrashLoadClient.factory(broker.amqpPort());
+            factory.setSaslConfig(DefaultSaslConfig.ANONYMOUS);
+            connection = factory.newConnection();
+            channel = connection.createChannel();
+            channel.confirmSelect();
+        } catch (IOException | TimeoutException e) {
+            broker.close();
+            throw e;
+        }
+    }
+
+    static SluiceMQBuilder builder(Path data) {
+        return SluiceMQ.builder().port(0).ioThreads(2).data(data).anonymousLogin(true)
+                .storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20);
+    }
+
+    /** The user has no password and replaces guest, so a start spends no time on password hashing. */
+    static void writeUsersFile(Path data) throws IOException {
+        Files.writeString(Files.createDirectories(data).resolve("users.yaml"), "users:\n  - name: ann\n");
+    }
+
+    void declare(String... queues) throws IOException {
+        for (String queue : queues) {
+            channel.queueDeclare(queue, true, false, false, Map.of());
+        }
+    }
+
+    static void publish(Channel channel, String exchange, String key, long id, int bytes) throws IOException {
+        channel.basicPublish(exchange, key, ConfirmingProducer.properties(true), VerifiableBody.of(id, bytes));
+    }
+
+    void awaitConfirms() throws IOException, InterruptedException, TimeoutException {
+        channel.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+    }
+
+    /**
+     * Consumes a queue up to a marker that it publishes. Returns the message ids, with -1 for a wrong body.
+     *
+     * @throws TimeoutException if the queue hangs
+     */
+    List<Long> drain(String queue) throws IOException, InterruptedException, TimeoutException {
+        channel.basicPublish("", queue, ConfirmingProducer.properties(true), new byte[0]);
+        DeliveryBuffer inbox = new DeliveryBuffer(channel);
+        String tag = channel.basicConsume(queue, true, inbox);
+        List<Long> ids = new ArrayList<>();
+        while (true) {
+            DeliveryBuffer.Delivery delivery = inbox.next(TIMEOUT_MILLIS);
+            if (delivery == null) {
+                throw new TimeoutException("queue " + queue + " hangs after " + ids.size() + " messages");
+            }
+            if (delivery.body().length == 0) {
+                channel.basicCancel(tag);
+                return ids;
+            }
+            ids.add(VerifiableBody.read(delivery.body()));
+        }
+    }
+
+    @Override
+    public void close() {
+        connection.abort(TIMEOUT_MILLIS);
+        broker.close();
+        if (broker.failedTasks() > 0) {
+            throw new IllegalStateException(broker.failedTasks() + " event loop tasks failed");
+        }
+    }
+}
