@@ -202,6 +202,7 @@ public final class DeadLetterPublisher {
                     context.counters.droppedInCycles++;
                 } else {
                     targets.add(target);
+                    context.memory.holders().onDeadLettered(queue, target.queue(), deadLetter.sizeBytes());
                 }
             }
             routes.clear();

@@ -85,7 +85,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
     /** Whether a memory alarm blocks the producers of any target. */
     public boolean exceedsMemoryShare() {
         for (QueueProxy target : targets) {
-            if (target.queue().exceedsMemoryShare()) {
+            if (target.queue().alarm().blocksProducers()) {
                 return true;
             }
         }

@@ -5,7 +5,9 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.Queue;
 import java.util.Collection;
+import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
@@ -32,6 +34,9 @@ public final class MemoryHolderTracker {
     private final Loop loop;
     private final Collection<Queue> queues;
     private final Runnable pageOut;
+    /** The bytes that each queue has dead-lettered to marked queues during this alarm. */
+    private final Map<Queue, Long> deadLetteredBytes = new IdentityHashMap<>();
+
     private Consumer<LargestHolders> sessionsInMemory;
     private Consumer<LargestHolders> sessionsOnDisk;
     private int freeSteps = MemoryBudget.RESERVE_STEPS;
@@ -80,6 +85,8 @@ public final class MemoryHolderTracker {
                 scanTimer = null;
             }
             scannedShareBytes = Long.MAX_VALUE;
+            deadLetteredBytes.keySet().forEach(queue -> queue.alarm().deadLetterTarget(null));
+            deadLetteredBytes.clear();
             markQueues(alarm ? shareBytes() : Long.MAX_VALUE);
         }
         onUsageChanged();
@@ -98,9 +105,23 @@ public final class MemoryHolderTracker {
         }
     }
 
+    /** A dead-letter queue has no producers of its own, so its growth is charged to those of its source queues. */
+    public void onDeadLettered(Queue source, Queue target, long bytes) {
+        if (alarm
+                && !source.isRemoved()
+                && target.alarm().exceedsShare()
+                && deadLetteredBytes.merge(source, bytes, Long::sum) > shareBytes()) {
+            source.alarm().deadLetterTarget(target.alarm());
+        }
+    }
+
     /** Unblocks the producers of a deleted queue. */
     public void onRemoved(Queue queue) {
         mark(queue, false);
+        if (deadLetteredBytes.remove(queue) != null) {
+            queue.alarm().deadLetterTarget(null);
+            refreshSessions();
+        }
     }
 
     private void markQueues(long share) {
@@ -156,8 +177,8 @@ public final class MemoryHolderTracker {
     }
 
     private void mark(Queue queue, boolean exceeds) {
-        if (queue.exceedsMemoryShare() != exceeds) {
-            queue.exceedsMemoryShare(exceeds);
+        if (queue.alarm().exceedsShare() != exceeds) {
+            queue.alarm().exceedsShare(exceeds);
             refreshSessions();
         }
     }

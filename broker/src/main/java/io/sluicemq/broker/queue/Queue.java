@@ -111,7 +111,7 @@ public final class Queue implements QueueContext {
     /** Whether an operator has paused deliveries. */
     private boolean paused;
     private boolean hadConsumers;
-    private final SnapshotRef<Boolean> exceedsMemoryShare = new SnapshotRef<>(false);
+    private final QueueAlarmState alarm = new QueueAlarmState();
 
     private long id;
     private boolean durable;
@@ -434,13 +434,9 @@ public final class Queue implements QueueContext {
         return bytes;
     }
 
-    /** Returns whether a memory alarm blocks this queue's producers. May be called on any loop. */
-    public boolean exceedsMemoryShare() {
-        return exceedsMemoryShare.get();
-    }
-
-    public void exceedsMemoryShare(boolean exceeds) {
-        exceedsMemoryShare.publish(exceeds);
+    /** May be called on any loop. */
+    public QueueAlarmState alarm() {
+        return alarm;
     }
 
     /** Restarts the {@code x-expires} timer. */

@@ -176,6 +176,19 @@ class AlarmIsolationTest {
         assertThat(bystander.lowCalls).isZero();
     }
 
+    @Test
+    void shouldBlockTheProducerOfAQueueWhoseDeadLettersFillMemory() {
+        fillDisk();
+        TestClient source = broker.connect(1);
+        source.declares("dead", Map.of());
+        source.declares(
+                "source", Map.of("x-max-length", 1, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
+        publishUntilBlocked(source, 5, () -> message("", "source", "x".repeat(4_000)));
+        assertOnlyTheProducerIsBlocked();
+        source.<Long>asks(reply -> source.client.purgeQueue("dead", reply)).result();
+        assertThat(isBlocked(source)).isFalse();
+    }
+
     private Transaction fillTransaction(TestClient client, String body) {
         Transaction transaction = client.loop.call(client.client::beginTransaction);
         for (int i = 0; i < 10_000 && !isBlocked(client); i++) {
