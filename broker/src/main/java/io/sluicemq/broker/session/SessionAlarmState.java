@@ -98,17 +98,22 @@ final class SessionAlarmState {
             context.loop.execute(transactions::pageOut);
         }
         String reason = reason(route, needsDisk);
+        if (reason != null && transactionTimeout == null) {
+            transactionTimeout = context.loop.schedule(TRANSACTION_TIMEOUT_NANOS, () -> {
+                transactionTimeout = null; // a further alarm restarts it
+                transactions.abortHolders();
+            });
+        }
         if (blocked == (reason != null)) {
             return;
         }
         blocked = !blocked;
         if (blocked) {
-            transactionTimeout = context.loop.schedule(TRANSACTION_TIMEOUT_NANOS, transactions::abortHolders);
             listener.onResourceAlarm(reason);
         } else {
             publishBlocked = false;
             needsDisk = false;
-            transactionTimeout.cancel();
+            cancelTimeout();
             listener.onResourceAlarmCleared();
         }
     }
@@ -136,10 +141,17 @@ final class SessionAlarmState {
         return (mayBePersistent && target.isJournaled()) || target.mustPark(context.journalBackpressure, false);
     }
 
+    private void cancelTimeout() {
+        if (transactionTimeout != null) {
+            transactionTimeout.cancel();
+            transactionTimeout = null;
+        }
+    }
+
     void close() {
         closed = true;
         if (blocked) {
-            transactionTimeout.cancel();
+            cancelTimeout();
             // A commit that waits for the journal outlives its session.
             context.loop.execute(transactions::abortHolders);
         }

@@ -158,9 +158,9 @@ final class TransactionBuffer {
         abortCommit = failCommit;
     }
 
-    /** Fails the transaction, unless it has ended or its commit waits for something other than the journal. */
+    /** Fails the transaction, unless it has ended or its commit waits for something other than disk space. */
     void abort(String resource, String setting, long limit) {
-        if (!sealed || abortCommit != null) {
+        if (!sealed || (abortCommit != null && here.alarms.hasDiskAlarm())) {
             fail(resource, setting, limit);
         }
     }

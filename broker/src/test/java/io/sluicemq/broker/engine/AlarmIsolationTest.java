@@ -213,6 +213,16 @@ class AlarmIsolationTest {
         assertThat(broker.engine.context(0).memory.budget().transactionBytes().sum()).isZero();
     }
 
+    @Test
+    void shouldNotRollBackACommitThatWaitsForASlowDisk() {
+        broker.pauseDisk();
+        Transaction transaction = fillTransaction(producer, "x".repeat(4_000));
+        TestBroker.RecordingCallback<Void> commit = producer.asks(transaction::commit);
+        broker.advanceMillis(10_000);
+        broker.resumeDisk();
+        commit.result();
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void shouldRollBackATransactionThatFillsTheDisk(boolean committing) {
