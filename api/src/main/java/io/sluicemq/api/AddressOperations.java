@@ -72,4 +72,7 @@ public interface AddressOperations {
      * name belongs to an ordinary queue.
      */
     void openSubscription(QueueSpec queue, String exchange, String bindingKey, Callback<QueueSpec> callback);
+
+    /** Returns whether the name is a temporary destination of a linked broker, to which clients may publish. */
+    boolean isRemote(String name);
 }

@@ -3,8 +3,10 @@ package io.sluicemq.api.link;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.base.Loop;
 import java.util.List;
+import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 
 /** A broker that supports bridges and federations. May be called from any event loop. */
@@ -22,4 +24,11 @@ public interface LinkBroker extends Broker {
      * @param release selects the entries whose messages are then requeued as redelivered; called on any event loop
      */
     void inDoubt(Loop loop, Predicate<InDoubtMessages> release, Callback<List<InDoubtMessages>> callback);
+
+    /**
+     * Unbinds the topic queues of links or patterns that are no longer configured, and deletes those that are empty.
+     *
+     * @param obsolete tests a virtual host name and a link's queue; called on any event loop
+     */
+    void retireLinkQueues(Loop loop, BiPredicate<String, TopologyOperations.QueueSpec> obsolete);
 }

@@ -2,6 +2,8 @@ package io.sluicemq.api.link;
 
 import io.sluicemq.api.Callback;
 import io.sluicemq.base.LoopOwned;
+import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,11 +27,26 @@ public interface LinkOperations {
      * durable. Fails with {@code LimitReached} if the user has too many streams.
      *
      * @param stream the sender's {@link LinkConsumerHandle#streamId}; null if it does not number its messages
-     * @param queue the target queue; null to route each message by its exchange and routing key
+     * @param queue the target queue; null to read only the high-water mark
      * @param onReplaced runs if a later receiver takes over the stream
      */
     void receive(
             @Nullable String stream, @Nullable String queue, Runnable onReplaced, Callback<InboundStream> callback);
+
+    /**
+     * Declares a link's queue and routes the peer's interests to it. When the session ends, only the durable interests
+     * remain, and a queue without any is deleted. Fails with {@code AccessRefused} if the user may not read a topic.
+     *
+     * @param interests the complete set; null to keep the known ones
+     */
+    void updateQueue(LinkQueueSpec spec, @Nullable List<LinkInterest> interests, Callback<@Nullable Void> callback);
+
+    /** Reports this broker's complete set of interests for the peer's queue, initially and after each change. */
+    Watch watchInterests(LinkQueueSpec spec, Consumer<List<LinkInterest>> listener);
+
+    /** Like {@link #receive}, for the peer's link queue. A message whose destination no longer exists is discarded. */
+    void receivePublished(
+            @Nullable String stream, LinkQueueSpec spec, Runnable onReplaced, Callback<InboundStream> callback);
 
     /** Receives the events of a watch. It is never called from within a call to the session. */
     interface QueueListener {

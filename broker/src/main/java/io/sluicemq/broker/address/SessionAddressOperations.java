@@ -52,6 +52,9 @@ public final class SessionAddressOperations implements AddressOperations {
 
     @Override
     public TopicRoute topic(String name) {
+        if (isRemote(name)) {
+            return new TopicRoute(name, null, "");
+        }
         Exchange<QueueProxy> exchange = host.table().exchange(name);
         return exchange == null
                 ? new TopicRoute(TOPIC_EXCHANGE, name, name)
@@ -83,7 +86,7 @@ public final class SessionAddressOperations implements AddressOperations {
 
     @Override
     public void createTemporaryTopic(String id, Callback<String> callback) {
-        String name = TopologyOperations.TEMPORARY_TOPIC_PREFIX + id;
+        String name = TopologyOperations.TEMPORARY_TOPIC_PREFIX + id + host.replyRoutes().ownSuffix();
         temporaryTopics.add(name); // first, because the session may close before the response
         session.declareExchange(
                 new TopologyOperations.ExchangeSpec(name, "fanout", false, false, false, Map.of()),
@@ -186,5 +189,10 @@ public final class SessionAddressOperations implements AddressOperations {
                 }
             }));
         }
+    }
+
+    @Override
+    public boolean isRemote(String name) {
+        return host.replyRoutes().find(name) != null;
     }
 }

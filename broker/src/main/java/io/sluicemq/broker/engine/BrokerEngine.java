@@ -3,6 +3,7 @@ package io.sluicemq.broker.engine;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkBroker;
@@ -27,6 +28,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.link.InDoubtQuery;
+import io.sluicemq.broker.link.LinkQueueRegistry;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.metrics.LoopCounters;
@@ -46,6 +48,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -58,6 +61,7 @@ public final class BrokerEngine implements LinkBroker {
     private final Map<String, VirtualHost> hosts = new LinkedHashMap<>();
 
     private final Quota topologyMemory = new Quota();
+    private final Map<String, LinkQueueRegistry> linkQueues = new LinkedHashMap<>();
     private final String brokerId;
     private final Quota connectionMemory = new Quota();
     private CheckpointCoordinator checkpoints;
@@ -93,8 +97,10 @@ public final class BrokerEngine implements LinkBroker {
         int home = 0;
         for (String name : config.virtualHosts()) {
             hosts.put(name, new VirtualHost(
+                    brokerId,
                     name, contexts[home % contexts.length], contexts, credits, config, firstQueueId + home,
                     config.virtualHosts().size(), queuesByUser, topologyMemory));
+            linkQueues.put(name, new LinkQueueRegistry(hosts.get(name)));
             home++;
         }
         if (store != null) {
@@ -199,7 +205,7 @@ public final class BrokerEngine implements LinkBroker {
 
     @Override
     public LinkOperations links(BrokerSession session) {
-        return ((ServerSession) session).links(brokerId);
+        return ((ServerSession) session).links(linkQueues.get(session.virtualHost()));
     }
 
     @Override
@@ -210,6 +216,12 @@ public final class BrokerEngine implements LinkBroker {
     /** The estimated bytes of all connections, channels, links and consumers. Initially unlimited; thread-safe. */
     public Quota connectionMemory() {
         return connectionMemory;
+    }
+
+    @Override
+    public void retireLinkQueues(Loop loop, BiPredicate<String, TopologyOperations.QueueSpec> obsolete) {
+        hosts.forEach((name, host) ->
+                host.change(loop, topology -> linkQueues.get(name).retire(queue -> obsolete.test(name, queue))));
     }
 
     /** Returns the admin interface of this broker. */

@@ -96,7 +96,7 @@ final class LinkConsumerProxy implements LinkConsumerHandle, SessionLinkOperatio
 
     @Override
     public void accessChanged() {
-        BrokerError.AccessRefused denied = links.session.checkRead(spec.queue());
+        BrokerError.AccessRefused denied = links.checkRead(spec.queue());
         if (denied != null) {
             proxy.run(loop, () -> {
                 if (consumer != null && consumer.close()) {

@@ -7,14 +7,12 @@ import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.capacity.CapacityAccount;
-import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.vhost.QueueOwner;
 import io.sluicemq.broker.vhost.VirtualHost;
 
 /** What the link operations need from their session. */
-public interface LinkSession extends BrokerSession {
-
-    LoopContext context();
+public interface LinkSession extends BrokerSession, QueueOwner {
 
     VirtualHost host();
 

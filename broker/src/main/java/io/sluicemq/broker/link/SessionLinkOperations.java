@@ -6,15 +6,19 @@ import io.sluicemq.api.link.InboundStream;
 import io.sluicemq.api.link.LinkConsumerHandle;
 import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.api.link.LinkConsumerTarget;
+import io.sluicemq.api.link.LinkInterest;
 import io.sluicemq.api.link.LinkOperations;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.link.QueueWatchSpec;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.agrona.collections.LongHashSet;
 
 /** Opens one session's watches, link consumers and inbound streams, and closes them with the session. */
@@ -41,16 +45,19 @@ public final class SessionLinkOperations implements LinkOperations {
 
     private int pruneAt;
 
-    private final String nodeId;
+    private final LinkQueueRegistry registry;
 
-    public SessionLinkOperations(LinkSession session, String brokerId) {
+    /** The link queues that this session has declared. Their bindings are authorized instead of their consumer. */
+    private final Set<String> ownQueues = new LinkedHashSet<>();
+
+    public SessionLinkOperations(LinkSession session, LinkQueueRegistry registry) {
         this.session = session;
-        this.nodeId = brokerId + ":" + session.virtualHost();
+        this.registry = registry;
     }
 
     @Override
     public String nodeId() {
-        return nodeId;
+        return session.host().nodeId();
     }
 
     @Override
@@ -64,7 +71,7 @@ public final class SessionLinkOperations implements LinkOperations {
     @Override
     public void subscribe(LinkConsumerSpec spec, LinkConsumerTarget target, Callback<LinkConsumerHandle> callback) {
         QueueProxy queue = session.host().table().queue(spec.queue());
-        BrokerError denied = session.checkRead(spec.queue());
+        BrokerError denied = checkRead(spec.queue());
         if (denied != null) {
             callback.onFailure(denied);
         } else if (queue == null) {
@@ -88,11 +95,44 @@ public final class SessionLinkOperations implements LinkOperations {
 
     @Override
     public void receive(String stream, String queue, Runnable onReplaced, Callback<InboundStream> callback) {
+        open(stream, new StreamReceiver(this, stream, queue, null, onReplaced), callback);
+    }
+
+    @Override
+    public void receivePublished(
+            String stream, LinkQueueSpec spec, Runnable onReplaced, Callback<InboundStream> callback) {
+        if (spec.isForReplies()) {
+            callback.onSuccess(new ReplyReceiver(session));
+        } else {
+            open(stream, new StreamReceiver(this, stream, null, spec, onReplaced), callback);
+        }
+    }
+
+    private void open(String stream, StreamReceiver receiver, Callback<InboundStream> callback) {
         if (stream == null || checkName(stream, callback)) {
-            StreamReceiver receiver = new StreamReceiver(this, stream, queue, onReplaced);
             resources.add(receiver);
             receiver.open(callback);
         }
+    }
+
+    @Override
+    public void updateQueue(LinkQueueSpec spec, List<LinkInterest> interests, Callback<Void> callback) {
+        ownQueues.add(spec.queue());
+        CrossLoopCallback<Void> response = new CrossLoopCallback<>(session.loop(), callback);
+        session.host().change(session.loop(), topology -> registry.update(session, spec, interests, response));
+    }
+
+    @Override
+    public Watch watchInterests(LinkQueueSpec spec, Consumer<List<LinkInterest>> listener) {
+        InterestWatch watch = new InterestWatch(this, spec, listener);
+        resources.add(watch);
+        watch.start();
+        return watch;
+    }
+
+    BrokerError.AccessRefused checkRead(String queue) {
+        QueueProxy own = ownQueues.contains(queue) ? session.host().table().queue(queue) : null;
+        return own != null && LinkQueueSpec.linkOf(own.queue().spec()) != null ? null : session.checkRead(queue);
     }
 
     private boolean checkName(String name, Callback<?> callback) {
@@ -107,9 +147,11 @@ public final class SessionLinkOperations implements LinkOperations {
     /** Cancels the link consumers whose user lost read permission. */
     public void accessChanged() {
         List.copyOf(resources).forEach(Resource::accessChanged);
+        ownQueues.forEach(name -> session.host().change(session.loop(), topology -> registry.reauthorize(name)));
     }
 
     public void close() {
         List.copyOf(resources).forEach(Resource::close);
+        ownQueues.forEach(name -> session.host().change(session.loop(), topology -> registry.detach(session, name)));
     }
 }

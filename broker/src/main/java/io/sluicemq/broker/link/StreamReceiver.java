@@ -7,6 +7,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
 import io.sluicemq.api.link.InboundStream;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
@@ -42,6 +43,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
     private final Loop loop;
     private final String stream;
     private final String queue;
+    private final LinkQueueSpec topics;
     private final Runnable onReplaced;
     private final ArrayDeque<InboundMessage> waiting = new ArrayDeque<>(0);
     private final List<Runnable> whenIdle = new ArrayList<>(0);
@@ -63,13 +65,15 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
 
     private boolean closed;
 
-    StreamReceiver(SessionLinkOperations links, String stream, String queue, Runnable onReplaced) {
+    /** Stores messages in {@code queue} or, if that is null, publishes them to their topics. */
+    StreamReceiver(SessionLinkOperations links, String stream, String queue, LinkQueueSpec topics, Runnable onReplaced) {
         this.links = links;
         this.session = links.session;
         this.host = session.host();
         this.loop = session.loop();
         this.stream = stream;
         this.queue = queue;
+        this.topics = topics;
         this.onReplaced = onReplaced;
     }
 
@@ -241,9 +245,12 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         }
 
         private BrokerError routeByExchange() {
-            int result = session.route(message);
-            route = session.lastRoute();
-            if (result >= 0) {
+            boolean included = topics != null && topics.includes(message.exchange(), message.routingKey());
+            int result = included ? session.route(message) : BrokerSession.NO_ACCESS;
+            if (result >= 0 || result == BrokerSession.NO_EXCHANGE) {
+                // Another product sends this node's own messages back to it.
+                boolean echo = message.path().contains(host.nodeId());
+                route = result > 0 && !echo ? session.lastRoute() : RoutingResult.EMPTY;
                 return null;
             }
             String exchange = message.exchange();
@@ -251,9 +258,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
                 return new BrokerError.InvalidArgument(
                         BrokerError.Kind.EXCHANGE, exchange, host.name(), "message", BrokerSession.MATCHING_LIMIT_REASON);
             }
-            return result == BrokerSession.NO_EXCHANGE
-                    ? host.noExchange(exchange)
-                    : new BrokerError.AccessRefused(session.user(), BrokerError.Kind.EXCHANGE, exchange, host.name(),
+            return new BrokerError.AccessRefused(session.user(), BrokerError.Kind.EXCHANGE, exchange, host.name(),
                             "write access to exchange '" + exchange + "' refused for user '" + session.user() + "'");
         }
 

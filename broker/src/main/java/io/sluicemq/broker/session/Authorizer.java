@@ -12,6 +12,7 @@ import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.VirtualHostPermissions;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.metrics.LoopMetrics;
@@ -245,6 +246,7 @@ final class Authorizer {
     private boolean isReadableSubscription(String queue) {
         QueueProxy proxy = host.table().queue(queue);
         if (proxy == null
+                || LinkQueueSpec.linkOf(proxy.queue().spec()) != null
                 || !(proxy.queue().spec().arguments().get(QueueSpec.SUBSCRIPTION_TOPIC) instanceof String topic)) {
             return false;
         }

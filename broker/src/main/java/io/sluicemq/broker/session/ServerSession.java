@@ -19,6 +19,7 @@ import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.link.LinkOperations;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
@@ -31,6 +32,7 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.link.LinkQueueRegistry;
 import io.sluicemq.broker.link.LinkSession;
 import io.sluicemq.broker.link.SessionLinkOperations;
 import io.sluicemq.broker.memory.MemoryBudget;
@@ -500,7 +502,7 @@ public final class ServerSession
     public int checkExchange(String name) {
         Exchange<QueueProxy> exchange = host.table().exchange(name);
         if (exchange == null) {
-            return NO_EXCHANGE;
+            return name.startsWith(TEMPORARY_TOPIC_PREFIX) && host.replyRoutes().find(name) != null ? 0 : NO_EXCHANGE;
         }
         return exchange.isInternal() ? INTERNAL_EXCHANGE : 0;
     }
@@ -508,7 +510,9 @@ public final class ServerSession
     @Override
     public int publish(Message message, Completion completion, Producer producer) {
         assert context.loop.isCurrent();
-        if (message.exchange().isEmpty() && message.routingKey().startsWith(ReplyAddress.PREFIX)) {
+        if (message.exchange().isEmpty()
+                && message.routingKey().startsWith(ReplyAddress.PREFIX)
+                && host.replyRoutes().find(message.routingKey()) == null) {
             spendUnreserved(producer);
             return publishReply(message);
         }
@@ -562,6 +566,11 @@ public final class ServerSession
     public int route(Message message) {
         int size = routeCache.find(host.table(), message, authorizer);
         lastRoute = routeCache.route();
+        if ((size == 0 || size == NO_EXCHANGE)
+                && host.replyRoutes().find(LinkQueueSpec.replyAddressOf(message)) instanceof RoutingResult remote) {
+            lastRoute = remote;
+            size = remote.size();
+        }
         if (size == MATCHING_LIMIT) {
             context.metrics.limitExceeded("message to exchange '" + message.exchange() + "' in vhost '" + host.name()
                     + "' over the matching work limit, published by " + this);
@@ -796,6 +805,10 @@ public final class ServerSession
 
     @Override
     public void findReplyAddress(String name, Callback<Boolean> callback) {
+        if (host.replyRoutes().find(name) != null) {
+            callback.onSuccess(true);
+            return;
+        }
         CrossLoopCallback<Boolean> response = crossLoop(callback);
         int index = name.startsWith(ReplyAddress.PREFIX) ? DirectReplyAddress.loopOf(name, registry.peers.length) : -1;
         if (index < 0) {
@@ -809,9 +822,9 @@ public final class ServerSession
 
     // ---- links to other brokers
 
-    public LinkOperations links(String brokerId) {
+    public LinkOperations links(LinkQueueRegistry queues) {
         if (links == null) {
-            links = new SessionLinkOperations(this, brokerId);
+            links = new SessionLinkOperations(this, queues);
         }
         return links;
     }
@@ -827,6 +840,7 @@ public final class ServerSession
         context.counters.published++;
         context.notifyParticipant(CompletionParticipant.Command.PUBLISH, completion);
         producer.onRouted(route.size());
+        alarm.onPublish(route, message.durable());
         if (onCredit) {
             publisher.publish(message, route, multicast, completion, producer);
         } else {

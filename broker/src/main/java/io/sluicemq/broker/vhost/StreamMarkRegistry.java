@@ -55,6 +55,8 @@ public final class StreamMarkRegistry {
 
     private void add(LinkRecord.Mark mark) {
         streams.put(mark.stream(), new StreamState(mark));
+        // A full topology budget must not keep in-doubt messages from being resolved.
+        host.topology().budget.restore(sizeBytes(mark.stream()));
         bytesByUser.merge(mark.user(), sizeBytes(mark.stream()), Long::sum);
     }
 
@@ -101,6 +103,7 @@ public final class StreamMarkRegistry {
         LinkRecord.Mark mark = stream.mark.get();
         if (forget || mark.highWaterMark() == 0) {
             streams.remove(name);
+            host.topology().budget.release(sizeBytes(name));
             bytesByUser.merge(mark.user(), -sizeBytes(name), Long::sum);
             bytesByUser.remove(mark.user(), 0L);
             append(new LinkRecord.MarkForgotten(mark.streamId()));

@@ -43,12 +43,15 @@ public final class TopologyWriter {
 
     public static final String ALTERNATE = "alternate-exchange";
 
+    /** The argument that keeps a binding of a link's durable queue out of the journal. */
+    public static final String TRANSIENT_BINDING = "x-link-transient";
+
     private final VirtualHost host;
     private final LoopContext home;
     private final LoopContext[] contexts;
     private final SnapshotRef<RoutingTable<QueueProxy>> published;
     private final Supplier<String> names;
-    private final TopologyBudget budget;
+    final TopologyBudget budget;
     private int nextLoop;
 
     TopologyWriter(
@@ -161,7 +164,7 @@ public final class TopologyWriter {
     }
 
     /** A binding is durable if both of its ends are. */
-    private static boolean isDurable(RoutingTable<QueueProxy> table, Binding binding) {
+    public static boolean isDurable(RoutingTable<QueueProxy> table, Binding binding) {
         Exchange<QueueProxy> source = table.exchange(binding.source());
         if (source == null || !source.spec().durable()) {
             return false;
@@ -171,7 +174,9 @@ public final class TopologyWriter {
             return destination != null && destination.spec().durable();
         }
         QueueProxy queue = table.queue(binding.destination());
-        return queue != null && queue.queue().isJournaled();
+        return queue != null
+                && queue.queue().isJournaled()
+                && !binding.arguments().asMap().containsKey(TRANSIENT_BINDING);
     }
 
     public void unbind(QueueOwner session, BindingSpec spec, CrossLoopCallback<Void> response) {

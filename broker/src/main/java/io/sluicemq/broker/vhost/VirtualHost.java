@@ -48,6 +48,8 @@ public final class VirtualHost implements RoutingView {
 
     final Quota topologyMemory;
     private final String name;
+    private final String nodeId;
+    private final ReplyRoutes replyRoutes;
     private final SnapshotRef<RoutingTable<QueueProxy>> table = new SnapshotRef<>(RoutingTable.withDefaults());
     private final TopologyWriter topology;
     private final ResourceQuotas usage = new ResourceQuotas();
@@ -86,11 +88,14 @@ public final class VirtualHost implements RoutingView {
      * @param topologyMemory the bytes of all virtual hosts' definitions
      */
     public VirtualHost(
+            String brokerId,
             String name, LoopContext home, LoopContext[] contexts, CreditRegistry[] credits, BrokerConfig config,
             long firstQueueId, int queueIdStep, PerNameCounter queuesByUser, Quota topologyMemory) {
         this.topologyMemory = topologyMemory;
         this.queuesByUser = queuesByUser;
         this.name = name;
+        this.nodeId = brokerId + ":" + name;
+        this.replyRoutes = new ReplyRoutes(this);
         this.home = home;
         this.config = config;
         this.nextQueueId = firstQueueId;
@@ -111,7 +116,7 @@ public final class VirtualHost implements RoutingView {
         this.queueLimits = new InheritedQueueLimits(config.addressSettings(), table.get());
         this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop, config.addressSettings(), table.get());
         home.journalBackpressure.addCapacityListener(this::onJournalCapacity);
-        this.topology = new TopologyWriter(this, home, contexts, table, config.names(),
+        this.topology = new TopologyWriter(this, home, contexts, table, this::newName,
                 new TopologyBudget(topologyMemory));
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
     }
@@ -131,6 +136,15 @@ public final class VirtualHost implements RoutingView {
 
     PerNameCounter queuesByUser() {
         return queuesByUser;
+    }
+
+    /** Identifies this virtual host to linked brokers. */
+    public String nodeId() {
+        return nodeId;
+    }
+
+    public ReplyRoutes replyRoutes() {
+        return replyRoutes;
     }
 
     public StreamMarkRegistry streamMarks() {
@@ -453,6 +467,6 @@ public final class VirtualHost implements RoutingView {
 
     /** Generates an unguessable name. */
     public String newName() {
-        return config.names().get();
+        return config.names().get() + replyRoutes.ownSuffix();
     }
 }

@@ -151,6 +151,7 @@ class InboundStreamTest {
         }
         assertThat(last.opened.error()).isInstanceOf(BrokerError.LimitReached.class);
 
+        assertThat(user.broker.engine.topologyMemory().used()).isGreaterThan(8_000_000);
         first.closes(true);
 
         assertThat(new TestInboundStream(user, name).mark()).isZero();

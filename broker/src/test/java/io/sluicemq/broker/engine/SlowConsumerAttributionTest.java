@@ -155,6 +155,17 @@ class SlowConsumerAttributionTest {
     }
 
     @Test
+    void shouldNotFlagLinks() {
+        at.queueWith(count(SlowConsumerPolicy.NOTIFY, 10));
+        TestLinkConsumer link = TestLinkConsumer.numbered(at.client, "b", 5);
+        link.resolves(0).result();
+        at.publish("q", 20);
+        at.periods(3);
+        assertThat(link.deliveries).hasSize(5);
+        assertThat(at.broker.counters().slowConsumers()).isZero();
+    }
+
+    @Test
     void shouldNotFlagStandbyConsumers() {
         at.queueRule("q", count(SlowConsumerPolicy.DELETE, 10));
         at.client.declares("q", Map.of("x-single-active-consumer", true));

@@ -6,6 +6,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.options.LinkQueueFilter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
@@ -53,7 +54,9 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     }
 
     private boolean allowsPath(Message message) {
-        return message.path().size() < spec.maxHops() && !message.path().contains(spec.peerNode());
+        // A link's own queue has no other consumers; its filter discards what must not be forwarded.
+        return links.queue.options().filter() instanceof LinkQueueFilter
+                || message.path().size() < spec.maxHops() && !message.path().contains(spec.peerNode());
     }
 
     private boolean isStranded(QueueEntry entry) {

@@ -12,6 +12,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.options.LinkQueueFilter;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -119,8 +120,12 @@ public final class LinkConsumer {
 
     private void onDispatched(QueueEntry entry) {
         long bytes = (long) entry.message.headerBytes() + entry.message.bodyBytes();
+        if (links.queue.options().filter() instanceof LinkQueueFilter filter && !filter.matches(entry.message)) {
+            withhold(entry, () -> entry.settle(Outcome.ACCEPTED));
+            return;
+        }
         if (bytes > spec.maxMessageBytes()) {
-            withhold(entry, bytes);
+            withhold(entry, () -> rejectTooLarge(entry, bytes));
             return;
         }
         long number = spec.numbered() && entry.isJournaled() ? stream.number(entry) : 0;
@@ -137,18 +142,23 @@ public final class LinkConsumer {
         current.numbered |= number != 0;
     }
 
-    /** Rejects a message without numbering it. It uses the window meanwhile, which bounds the work per iteration. */
-    private void withhold(QueueEntry entry, long bytes) {
+    /** Settles a message without numbering it. It uses the window meanwhile, which bounds the work per iteration. */
+    private void withhold(QueueEntry entry, Runnable settle) {
         consumer.onWithheld();
         links.consumers.offer(consumer);
         afterDeliveries(() -> {
-            Outcome outcome = refused(entry);
-            consumer.onWritten(entry.windowBytes());
-            entry.settle(outcome);
-            if (!closed) {
-                loop.send(client.loop, () -> client.target.onMessageTooLarge(bytes, outcome == Outcome.REJECTED));
-            }
+            settle.run();
+            links.dispatcher.onWritten(consumer, entry.windowBytes());
         });
+    }
+
+    private void rejectTooLarge(QueueEntry entry, long bytes) {
+        Outcome outcome = refused(entry);
+        entry.releaseMessage();
+        entry.settle(outcome);
+        if (!closed) {
+            loop.send(client.loop, () -> client.target.onMessageTooLarge(bytes, outcome == Outcome.REJECTED));
+        }
     }
 
     /** Runs {@code task} after the messages dispatched so far were passed to the connection. */

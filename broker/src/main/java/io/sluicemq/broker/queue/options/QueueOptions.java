@@ -7,6 +7,7 @@ import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.link.LinkQueueSpec;
 import java.util.Map;
 import java.util.function.Function;
 
@@ -253,7 +254,7 @@ public record QueueOptions(
                 in.flag("x-single-active-consumer"),
                 deliveryLimit,
                 in.flag("no-local"),
-                in.filter("x-filter", filters),
+                LinkQueueSpec.linkOf(spec) == null ? in.filter("x-filter", filters) : new LinkQueueFilter(),
                 in.identity("x-no-local"));
     }
 
