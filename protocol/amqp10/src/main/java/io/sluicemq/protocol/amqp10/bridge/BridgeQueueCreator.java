@@ -3,8 +3,11 @@ package io.sluicemq.protocol.amqp10.bridge;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.SessionListener;
 import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.link.LinkBroker;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -30,28 +33,35 @@ final class BridgeQueueCreator implements SessionListener {
         this.loop = loop;
     }
 
-    CompletableFuture<Void> run(Broker broker, String virtualHost, UserPrincipal user) {
+    CompletableFuture<Void> run(LinkBroker broker, String virtualHost, UserPrincipal user) {
         Broker.SessionSpec spec =
                 new Broker.SessionSpec(virtualHost, user, entry.label(), Amqp10Protocol.NAME, "SluiceMQ", this);
-        broker.connect(spec, loop, new LinkCallback<>(this::create, error -> {
+        broker.connect(spec, loop, new LinkCallback<>(session -> create(broker, session), error -> {
             log(error);
             done.complete(null);
         }));
         return done;
     }
 
-    private void create(BrokerSession session) {
+    private void create(LinkBroker broker, BrokerSession session) {
+        for (LinkQueueSpec topics : new LinkedTopics(entry).topics(null)) {
+            broker.links(session).updateQueue(topics, null, step(session));
+        }
         LinkedQueueNames names = new LinkedQueueNames(entry);
         for (String queue : names.literals()) {
             if (names.test(queue) && !session.addresses().queueExists(queue)) {
-                pending++;
-                session.addresses().autoCreateQueue(queue, new LinkCallback<>(created -> countDown(session), error -> {
-                    log(error);
-                    countDown(session);
-                }));
+                session.addresses().autoCreateQueue(queue, step(session));
             }
         }
         countDown(session);
+    }
+
+    private Callback<Void> step(BrokerSession session) {
+        pending++;
+        return new LinkCallback<>(created -> countDown(session), error -> {
+            log(error);
+            countDown(session);
+        });
     }
 
     private void countDown(BrokerSession session) {

@@ -1,10 +1,12 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
+import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.TransportConnection;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.api.link.LinkConfig;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.protocol.amqp10.Amqp10Protocol;
@@ -106,8 +108,16 @@ public final class BrokerLinkEngine implements LinkAdmin {
                 steps.add(on(dialer.loop(), dialer::start));
             }
         }
+        environment.broker().retireLinkQueues(home, (virtualHost, queue) -> isObsolete(virtualHost, queue, configs));
         steps.add(inDoubt.release(each -> isRemoved(each, configs), "the entry was removed"));
         return allOf(steps);
+    }
+
+    private static boolean isObsolete(String virtualHost, TopologyOperations.QueueSpec queue, List<LinkConfig> configs) {
+        String link = LinkQueueSpec.linkOf(queue);
+        return LinkEntry.nameOf(link).equals(link)
+                && configs.stream().noneMatch(config -> config.virtualHost().equals(virtualHost)
+                        && new LinkedTopics(LinkEntry.of(config)).uses(queue.name()));
     }
 
     private static boolean isRemoved(InDoubtMessages messages, List<LinkConfig> configs) {

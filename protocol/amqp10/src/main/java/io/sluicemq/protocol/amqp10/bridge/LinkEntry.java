@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp10.bridge;
 
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.link.LinkPolicy;
+import io.sluicemq.protocol.amqp10.terminus.PublishDestination;
 import java.time.Duration;
 import org.apache.qpid.protonj2.types.Symbol;
 
@@ -52,6 +53,9 @@ record LinkEntry(
                 LinkPolicy.DispatchType.valueOf(open.name(DISPATCH)), open.number(WINDOW, 0, Long.MAX_VALUE),
                 (int) open.number(PREFETCH, 1, 0xFFFF), open.flag(DUPLEX),
                 (int) open.number(MAX_HOPS, 1, Integer.MAX_VALUE));
+        if (!policy.topics().stream().allMatch(PublishDestination::fits)) {
+            throw new IllegalArgumentException("a topic pattern is too long");
+        }
         return new LinkEntry(
                 open.name(NAME), open.name(NAME) + KEY_SEPARATOR + open.name(LinkProperties.NODE), false, policy,
                 open.text(ADDRESS), Duration.ofMillis(open.number(RETRY, 0, MAX_MILLIS)),

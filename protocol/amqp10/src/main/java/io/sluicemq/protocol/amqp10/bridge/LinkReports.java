@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkPolicy;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.link.LinkStatus;
 import java.util.ArrayList;
@@ -71,11 +72,18 @@ final class LinkReports {
                         .map(LinkStatus.Destination::queue)
                         .collect(Collectors.toSet());
                 admin.queues(status.virtualHost()).stream()
-                        .filter(queue -> !routed.contains(queue.name()) && isLinkable(queue) && names.test(queue.name()))
+                        .filter(queue -> !routed.contains(queue.name()))
+                        .filter(queue -> isLinkable(queue)
+                                ? names.test(queue.name())
+                                : outgoing && collectsTopics(queue, entry))
                         .forEach(queue -> all.add(withoutRoute(status, queue.name(), outgoing)));
             }
         }
         return all;
+    }
+
+    private static boolean collectsTopics(QueueDescriptor queue, LinkEntry entry) {
+        return !queue.spec().exclusive() && entry.key().equals(LinkQueueSpec.linkOf(queue.spec()));
     }
 
     private static boolean isLinkable(QueueDescriptor queue) {

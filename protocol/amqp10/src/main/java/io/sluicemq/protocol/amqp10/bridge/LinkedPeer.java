@@ -7,6 +7,7 @@ import io.sluicemq.api.connection.ConnectionLogger;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.link.LinkPolicy;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.api.link.QueueDemand;
@@ -78,6 +79,7 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
     private final ConnectionLogger log;
     private final LinkTimer drainTimeout;
     private final SharedReceiveWindow window = new SharedReceiveWindow();
+    private final TopicRoutes topics = new TopicRoutes(this);
     private final Map<RouteKey, QueueRoute> routes = new LinkedHashMap<>();
     private final CompletableFuture<Void> closed = new CompletableFuture<>();
     private final List<LinkOperations.Watch> watches = new ArrayList<>();
@@ -271,6 +273,7 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
             opened.close(null);
         } else {
             running = true;
+            topics.start();
             watchQueues();
             resolveInDoubt();
         }
@@ -351,9 +354,17 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
     // ---- routes
 
     private QueueRoute route(String queue, String remoteAddress, boolean outgoing) {
+        return route(queue, remoteAddress, outgoing, null);
+    }
+
+    QueueRoute route(LinkQueueSpec linkQueue, String remoteAddress, boolean outgoing) {
+        return route(TopicRoutes.routeName(linkQueue, outgoing), remoteAddress, outgoing, linkQueue);
+    }
+
+    private QueueRoute route(String queue, String remoteAddress, boolean outgoing, LinkQueueSpec linkQueue) {
         return routes.computeIfAbsent(
                 RouteKey.of(queue, remoteAddress, outgoing),
-                key -> new QueueRoute(this, queue, remoteAddress, outgoing));
+                key -> new QueueRoute(this, queue, remoteAddress, outgoing, linkQueue));
     }
 
     @Override
@@ -373,7 +384,12 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
             if (routes.get(RouteKey.of(target, source, false)) instanceof QueueRoute refused) {
                 refused.retryNow();
             }
-        } else if (!entry.transfers(outgoing) || outgoing != entry.onDemand()
+        } else if (!outgoing && topics.incoming(source, target) instanceof LinkQueueSpec linkQueue) {
+            QueueRoute route = route(linkQueue, target, false);
+            return route.accept(new RouteReceiver(route, null));
+        } else if (!entry.transfers(outgoing)
+                || queue.startsWith(LinkQueueSpec.PREFIX)
+                || outgoing != entry.onDemand()
                 || (entry.configuredHere() && !names.test(queue))) {
             // The session of an outbound connection has all permissions, so only the entry restricts the peer.
             throw Amqp10Exception.link(
@@ -398,7 +414,7 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
     @Override
     public LinkStatus status(String outgoingQueue) {
         Stream<QueueRoute> selected = outgoingQueue == null
-                ? routes.values().stream().filter(route -> !route.isResolveOnly())
+                ? routes.values().stream().filter(QueueRoute::isVisible)
                 : Stream.ofNullable(routes.get(RouteKey.of(outgoingQueue, null, true)));
         return new LinkStatus(
                 entry.name(), entry.policy().mode(), session.virtualHost(), entry.configuredHere(), address,

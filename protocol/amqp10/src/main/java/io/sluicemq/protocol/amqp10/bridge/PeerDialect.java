@@ -13,7 +13,8 @@ enum PeerDialect {
     SLUICEMQ,
     RABBITMQ,
     BROKER_J,
-    /** Artemis, ActiveMQ and unknown products. */
+    ACTIVEMQ,
+    /** Artemis and unknown products. */
     GENERIC;
 
     static PeerDialect of(Open open) {
@@ -22,6 +23,9 @@ enum PeerDialect {
             return SLUICEMQ;
         }
         String product = String.valueOf(properties.map().get(Symbol.valueOf("product"))).toLowerCase(Locale.ROOT);
+        if (product.equals("activemq")) {
+            return ACTIVEMQ;
+        }
         if (product.contains("rabbitmq")) {
             return RABBITMQ;
         }
@@ -35,6 +39,15 @@ enum PeerDialect {
         String usual = this == RABBITMQ ? "/queues/" + LinkEntry.PLACEHOLDER : LinkEntry.PLACEHOLDER;
         String name = this == RABBITMQ ? URLEncoder.encode(queue, StandardCharsets.UTF_8).replace("+", "%20") : queue;
         return Objects.requireNonNullElse(template, usual).replace(LinkEntry.PLACEHOLDER, name);
+    }
+
+    String topicAddress(String topic) {
+        return switch (this) {
+            case RABBITMQ -> address("/exchanges/amq.topic/" + LinkEntry.PLACEHOLDER, topic);
+            case BROKER_J -> "amq.topic/" + topic;
+            case ACTIVEMQ -> "topic://" + topic;
+            case SLUICEMQ, GENERIC -> topic;
+        };
     }
 
     /** Returns the value of the open frame's hostname field that selects a virtual host. */

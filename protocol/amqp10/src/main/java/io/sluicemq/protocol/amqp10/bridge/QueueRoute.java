@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.api.link.QueueDemand;
@@ -31,6 +32,7 @@ final class QueueRoute {
     private final String queue;
     private final String remoteAddress;
     private final boolean outgoing;
+    private final LinkQueueSpec linkQueue;
     private final RetryBackoff backoff;
     private final LinkTimer retry;
     private final LinkTimer recovery;
@@ -51,7 +53,8 @@ final class QueueRoute {
     private long refusedNanos;
     private long messages;
 
-    QueueRoute(LinkedPeer peer, String queue, String remoteAddress, boolean outgoing) {
+    QueueRoute(LinkedPeer peer, String queue, String remoteAddress, boolean outgoing, LinkQueueSpec linkQueue) {
+        this.linkQueue = linkQueue;
         this.peer = peer;
         this.queue = queue;
         this.remoteAddress = remoteAddress;
@@ -82,6 +85,20 @@ final class QueueRoute {
 
     boolean isResolveOnly() {
         return queue.equals(NO_QUEUE);
+    }
+
+    /** Returns the topics or replies that the route carries; null for an ordinary queue. */
+    LinkQueueSpec linkQueue() {
+        return linkQueue;
+    }
+
+    boolean carriesReplies() {
+        return linkQueue != null && linkQueue.isForReplies();
+    }
+
+    /** Every connection has routes for replies, so they are shown only once they are used or fail. */
+    boolean isVisible() {
+        return !isResolveOnly() && (!carriesReplies() || messages > 0 || failure != null);
     }
 
     QueueDemand demand() {
@@ -175,6 +192,11 @@ final class QueueRoute {
         }
         if (!waiting.isEmpty() || !mayInitiate || demand == null || !(outgoing || demand.hasDemand())) {
             return waiting.poll();
+        }
+        if (TopicRoutes.unsupported(this) instanceof String reason) {
+            onFailure(reason);
+            retry.start(backoff.nextNanos(), this::update);
+            return null;
         }
         setState(LinkState.CONNECTING, List.of("waiting for the peer to attach the link"));
         return outgoing ? new RouteSender(this, RouteSender.Purpose.PUSH) : new RouteReceiver(this, demand);

@@ -156,6 +156,7 @@ abstract class RouteLink {
     /** Returns an attach frame with the route's two addresses. */
     final Attach newAttach(Role role) {
         boolean sends = role == Role.SENDER;
+        Symbol capability = route.linkQueue() == null ? QUEUE_CAPABILITY : TopicRoutes.CAPABILITY;
         Source source = new Source().setAddress(sends ? route.queue() : route.remoteAddress());
         Target target = new Target().setAddress(sends ? route.remoteAddress() : route.queue());
         source.setOutcomes(
@@ -171,8 +172,8 @@ abstract class RouteLink {
                 .setRole(role)
                 .setSenderSettleMode(mode)
                 .setReceiverSettleMode(ReceiverSettleMode.FIRST)
-                .setSource(source.setDefaultOutcome(Released.getInstance()).setCapabilities(QUEUE_CAPABILITY))
-                .setTarget(target.setCapabilities(QUEUE_CAPABILITY));
+                .setSource(source.setDefaultOutcome(Released.getInstance()).setCapabilities(capability))
+                .setTarget(target.setCapabilities(capability));
     }
 
     static ErrorCondition condition(BrokerError failure) {

@@ -5,6 +5,8 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.link.InboundStream;
+import io.sluicemq.api.link.LinkInterest;
+import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.link.QueueDemand;
 import io.sluicemq.base.LoopOwned;
@@ -60,6 +62,11 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     private PeerReceiver link;
     private Attach remote;
     private InboundStream stream;
+    private LinkOperations.Watch interestWatch;
+
+    /** The part of the interests to add to the flow frame that is being sent, or null. */
+    private LinkProperties interestPart;
+    
     private QueueSpec declaration;
     private String selector;
     private boolean attachRequested;
@@ -84,7 +91,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         super(route);
         this.selectors = demand == null ? null : demand.selectors();
         this.capacity =
-                demand != null && peer.entry().pullsExcessCapacity() ? new ExcessCapacityRule(demand.consumed()) : null;
+                demand != null && route.linkQueue() == null && peer.entry().pullsExcessCapacity() ? new ExcessCapacityRule(demand.consumed()) : null;
         this.reporter = new WithheldCreditReporter(route, this::state, () -> link.blockedOn(), this::onReportChanged);
     }
 
@@ -153,6 +160,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
 
     private void open() {
         boolean resolveOnly = route.isResolveOnly();
+        String id = new LinkProperties(remote.getProperties()).text(LinkProperties.STREAM);
         if (isStopping()) {
             link.close(error());
         } else if (peer.isForeign() && selector != null
@@ -163,17 +171,31 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             started = true;
             lastNumber = stream.highWaterMark();
             via = demandPath();
-            link.start(newAttach(Role.RECEIVER), PublishDestination.queue(resolveOnly ? null : route.queue()));
+            boolean toQueue = !resolveOnly && route.linkQueue() == null;
+            link.start(newAttach(Role.RECEIVER), PublishDestination.queue(toQueue ? route.queue() : null));
+            if (route.linkQueue() != null && !peer.isForeign()) {
+                interestWatch = peer.operations().watchInterests(route.linkQueue(), this::sendInterests);
+            }
             schedule();
+        } else if (route.linkQueue() != null) {
+            peer.operations()
+                    .receivePublished(id, route.linkQueue(), this::onReplaced, request(opened -> stream = opened));
         } else if (!resolveOnly && peer.session().checkPublishAccess("", route.queue()) instanceof BrokerError denied) {
             fail(condition(denied));
         } else if (selectors == null && !resolveOnly && !queueExists()) {
             createQueue(remote);
         } else {
-            String id = new LinkProperties(remote.getProperties()).text(LinkProperties.STREAM);
             peer.operations().receive(
                     id, resolveOnly ? null : route.queue(), this::onReplaced, request(opened -> stream = opened));
         }
+    }
+
+    private void sendInterests(List<LinkInterest> interests) {
+        for (LinkProperties part : InterestCodec.encode(interests)) {
+            interestPart = part;
+            link.sendFlow();
+        }
+        interestPart = null;
     }
 
     private void onReplaced() {
@@ -249,6 +271,8 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     private LinkState state() {
         if (!wantsMessages()) {
             return LinkState.NO_DEMAND;
+        } else if (!route.carriesReplies() && link.producer().parkedMessages() > 0) {
+            return LinkState.NO_ROOM; // a topic's credit reserves no capacity
         } else if (link.remainingCredit() > 0) {
             return LinkState.FLOWING;
         } else if (!link.blockedOn().isEmpty()) {
@@ -280,6 +304,9 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
                 .put(LinkProperties.MARK, stream.highWaterMark())
                 .putList(LinkProperties.VIA, via);
         reporter.write(properties);
+        if (interestPart != null) {
+            properties.map().putAll(interestPart.map());
+        }
         if (isStopping()) {
             stopSent = true;
             properties.put(LinkProperties.STOP, error() == null ? "" : describe(error()));
@@ -319,10 +346,16 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     @Override
     public Message decode(Amqp10MessageParser parsed) throws MalformedMessageException {
         Message message = peer.isForeign()
-                ? ForeignMessageCodec.decode(parsed, "", route.queue(), peer.node(), loop.currentTimeMillis())
+                ? decodeForeign(parsed)
                 : peer.engine().codec().decode(parsed, lastPath);
         lastPath = message.path();
         return message;
+    }
+
+    private Message decodeForeign(Amqp10MessageParser parsed) {
+        String name = route.linkQueue() == null ? route.queue() : route.linkQueue().pattern();
+        String exchange = route.linkQueue() == null ? "" : peer.session().addresses().topic(name).exchange();
+        return ForeignMessageCodec.decode(parsed, exchange, name, peer.node(), loop.currentTimeMillis());
     }
 
     @Override
@@ -379,6 +412,9 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
                 if (capacity != null) {
                     capacity.onStored(peer.loop().nanoTime() - startNanos);
                 }
+            } else if (failure instanceof BrokerError.InvalidArgument invalid && !refusing && !isEnded()) {
+                onInvalidMessage(new ErrorCondition(AmqpError.INVALID_FIELD, invalid.reason()), settlement);
+                return;
             } else if (!isEnded()) {
                 refusing = true;
                 ErrorCondition cause = condition(failure);
@@ -406,6 +442,9 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         linger.cancel();
         quiet.cancel();
         reporter.close();
+        if (interestWatch != null) {
+            interestWatch.close();
+        }
         if (storing > 0 && error() == null && peer.isRunning()) {
             return; // pre-settled messages are still being stored
         }

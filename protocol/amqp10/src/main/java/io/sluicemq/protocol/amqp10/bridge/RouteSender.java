@@ -7,6 +7,7 @@ import io.sluicemq.api.link.LinkConsumerHandle;
 import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.api.link.LinkConsumerTarget;
 import io.sluicemq.api.link.LinkDelivery;
+import io.sluicemq.api.link.LinkInterest;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
@@ -60,6 +61,14 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
 
     private final Purpose purpose;
     private final boolean numbered;
+
+    /** Null unless the link sends from a link queue. */
+    private final InterestCodec interestCodec;
+
+    /** The peer's latest interests, until they are passed to the broker. */
+    private List<LinkInterest> interests;
+
+    private boolean declared;
     private List<Settlement> settlements = new ArrayList<>(0);
     private PeerSender link;
     private Attach remote;
@@ -81,13 +90,17 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
     RouteSender(QueueRoute route, Purpose purpose) {
         super(route);
         this.purpose = purpose;
-        this.numbered = purpose == Purpose.RESOLVE || peer.numbersMessages();
+        this.numbered = purpose == Purpose.RESOLVE || peer.numbersMessages() && !route.carriesReplies();
+        this.interestCodec = route.linkQueue() == null ? null : new InterestCodec();
     }
 
     @Override
     public void onAttach(PeerSender attached, Attach attach) {
         link = attached;
         remote = attach;
+        if (interestCodec != null && consumer != null && !isStopping()) {
+            start(); // until then the link keeps only the latest flow frame, but interests may span several
+        }
         schedule();
     }
 
@@ -111,6 +124,9 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
         } else {
             link.updateLimit();
             reportState();
+            if (interests != null) {
+                updateLinkQueue();
+            }
         }
     }
 
@@ -118,18 +134,30 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
 
     /** A SluiceMQ peer needs the stream ID in the attach. Another product's size limit arrives only in its response. */
     private void open() {
-        if (purpose == Purpose.PULL && !queueExists()) {
+        if (route.linkQueue() != null && !declared) {
+            updateLinkQueue();
+        } else if (purpose == Purpose.PULL && !queueExists()) {
             createQueue(remote);
         } else if (consumer == null && (link != null || !peer.isForeign())) {
             subscribe();
         } else if (link != null) {
-            started = true;
-            link.start(attachFrame(), route.queue(), consumer);
+            start();
             schedule();
         } else if (!attachRequested) {
             attachRequested = true;
             peer.connection().attach(attachFrame(), this);
         }
+    }
+
+    private void start() {
+        started = true;
+        link.start(attachFrame(), route.queue(), consumer);
+    }
+
+    private void updateLinkQueue() {
+        List<LinkInterest> latest = interests;
+        interests = null;
+        peer.operations().updateQueue(route.linkQueue(), latest, request(done -> declared = true));
     }
 
     private void subscribe() {
@@ -180,6 +208,9 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
         LinkProperties properties = new LinkProperties(flow.getProperties());
         try {
             mark = properties.number(LinkProperties.MARK, 0, Long.MAX_VALUE);
+            if (interestCodec != null && interestCodec.decode(properties) instanceof List<LinkInterest> complete) {
+                interests = complete;
+            }
             String state = properties.text(LinkProperties.STATE);
             remoteState = state == null ? null : LinkState.valueOf(state);
         } catch (IllegalArgumentException e) {

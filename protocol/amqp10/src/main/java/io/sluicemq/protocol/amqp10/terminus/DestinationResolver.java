@@ -78,6 +78,10 @@ final class DestinationResolver {
     }
 
     private void queue(String name, boolean create, TerminusCallback<PublishDestination> callback) {
+        if (addresses.isRemote(name)) {
+            callback.onSuccess(PublishDestination.queue(name));
+            return;
+        }
         if (name.startsWith(ReplyAddress.PREFIX)) {
             client.findReplyAddress(name, BrokerCallbackAdapter.chain(callback, found -> {
                 if (found) {
