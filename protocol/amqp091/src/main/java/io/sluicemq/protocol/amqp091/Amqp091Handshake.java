@@ -131,7 +131,7 @@ final class Amqp091Handshake {
     }
 
     private void startOk(ConnectionMethod.StartOk method) {
-        clientProperties = method.clientProperties();
+        clientProperties = Amqp091ClientCapabilities.truncate(method.clientProperties());
         peer = Amqp091ClientCapabilities.of(clientProperties);
         mechanism = method.mechanism();
         exchange = authenticator.begin(mechanism, transport.peer(), transport.loop());
