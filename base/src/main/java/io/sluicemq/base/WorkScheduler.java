@@ -12,8 +12,8 @@ import java.util.PriorityQueue;
 @LoopOwned
 public final class WorkScheduler {
 
-    /** In bytes examined, which takes a few milliseconds. */
-    private static final long SLICE = 1 << 22;
+    /** In bytes examined, which takes about a millisecond. */
+    private static final long SLICE = 1 << 20;
 
     private record Turn(long finishTime, long sequence, long cost, Runnable task) {}
 
@@ -55,7 +55,8 @@ public final class WorkScheduler {
     }
 
     private void runSlice() {
-        used = 0;
+        // Work beyond one slice is repaid by iterations without any, in which other clients complete their requests.
+        used = Math.max(0, used - SLICE);
         try {
             while (!waiting.isEmpty() && tryCharge(waiting.element().cost)) {
                 waiting.remove().task.run();
