@@ -4,7 +4,7 @@ package io.sluicemq.api;
 public interface MessageFilter {
 
     /** The most matching work, in units of {@link #cost}, spent on routing a message or on one consumer's filter. */
-    long MAX_COST = 1 << 25;
+    long MAX_COST = 1 << 24;
 
     /** Work up to this cost is comparable to handling the message, and may be done on another client's behalf. */
     long INLINE_COST = 1 << 14;
