@@ -30,6 +30,7 @@ final class LinkedBroker implements AutoCloseable {
     /** @param keys YAML keys of the entry, in flow style */
     LinkedBroker(PeerBroker peer, String list, String password, String keys) throws IOException {
         config = Files.writeString(Files.createTempFile("sluicemq-link", ".yaml"), """
+                limits: {max-message-size: 2MiB}
                 users: [{name: app, password: app}]
                 %s: [{name: peer, urls: ["amqp://127.0.0.1:%d"], user: guest, password: %s, max-retry-interval: 500ms, %s}]
                 """.formatted(list, peer.port(), password, keys));

@@ -3,7 +3,17 @@ package io.sluicemq.peers;
 /** A running broker of another product that accepts AMQP 1.0 on loopback, as guest with the password guest. */
 interface PeerBroker {
 
+    /** A queue that rejects messages while it holds about {@link #LIMIT} of them. */
+    String LIMITED_QUEUE = "limited";
+
+    int LIMIT = 20;
+
     int port();
+
+    /** Returns the name of the default virtual host. */
+    default String virtualHost() {
+        return "/";
+    }
 
     /** Whether the broker creates a queue when a link attaches to it. */
     default boolean createsQueues() {

@@ -14,9 +14,11 @@ import jakarta.jms.JMSException;
 import jakarta.jms.Message;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 
@@ -45,6 +47,9 @@ final class PeerScenarios {
         all.put("federation with a fixed window", () -> federate("window", "16KiB"));
         all.put("federation leaves the backlog upstream", this::leaveBacklog);
         all.put("federation with a selector", this::select);
+        all.put("federation with short-lived consumers", this::churn);
+        all.put("federation leaves an oversized message upstream", this::oversized);
+        all.put("bridge to a full queue", this::fullQueue);
         for (String type : List.of("always-sync", "always-async", "auto")) {
             all.put("bridge, " + type, () -> bridge(type));
         }
@@ -91,12 +96,60 @@ final class PeerScenarios {
     private void select() throws Exception {
         try (LinkedBroker link = link("federations", "selected", "consumer-window-size: 0")) {
             send(link.remote, peer.queueAddress("selected"));
-            expect(link, link.local.createConsumer(link.local.createQueue("selected"), "n >= 100"), index -> index >= 100);
+            JMSConsumer selecting = link.local.createConsumer(link.local.createQueue("selected"), "n >= 100");
+            if (peer.appliesSelectors()) {
+                expect(link, selecting, index -> index >= 100);
+            } else {
+                link.awaitStatus(status -> assertThat(status.toString()).contains("REFUSED", "selectors"));
+            }
+            expect(link, consumer(link.remote, peer.queueAddress("selected")), index -> index < 100 || !peer.appliesSelectors());
+        }
+    }
 
-            JMSConsumer rest = peer.appliesSelectors()
-                    ? consumer(link.remote, peer.queueAddress("selected"))
-                    : consumer(link.local, "selected");
-            expect(link, rest, index -> index < 100);
+    /** Credit is revoked while messages are in flight. */
+    private void churn() throws Exception {
+        try (LinkedBroker link = link("federations", "churn", "remote-virtual-host: " + peer.virtualHost())) {
+            send(link.remote, peer.queueAddress("churn"));
+            List<Integer> received = new ArrayList<>();
+            while (received.size() < MESSAGES) {
+                try (JMSConsumer consumer = consumer(link.local, "churn")) {
+                    for (int i = 0; i < 6; i++) {
+                        received.add(next(link, consumer).getIntProperty("n"));
+                    }
+                }
+            }
+            assertThat(received).doesNotHaveDuplicates();
+        }
+    }
+
+    private void oversized() throws Exception {
+        try (LinkedBroker link = link("federations", "oversized", "consumer-window-size: 0")) {
+            String address = peer.queueAddress("oversized");
+            link.remote.createProducer().send(link.remote.createQueue(address), new byte[3 << 20]);
+            link.remote.createProducer().send(link.remote.createQueue(address), "small");
+            JMSConsumer local = consumer(link.local, "oversized");
+            link.awaitStatus(status -> assertThat(status.links()).anyMatch(each -> each.messages() > 0 || each.state() == LinkState.REFUSED));
+            System.out.println("OVERSIZED " + peer + link.status());
+
+            assertThat(next(link, consumer(link.remote, address)).getBody(byte[].class)).hasSize(3 << 20);
+        }
+    }
+
+    private void fullQueue() throws Exception {
+        String queue = PeerBroker.LIMITED_QUEUE;
+        int count = 3 * PeerBroker.LIMIT;
+        try (LinkedBroker link = link("bridges", queue, "forward: always, prefetch-size: 5")) {
+            for (int i = 0; i < count; i++) {
+                link.local.createProducer().send(link.local.createQueue(queue), "message " + i);
+            }
+            link.awaitStatus(status -> assertThat(status.links())
+                    .anyMatch(each -> each.state() == LinkState.REFUSED || each.state() == LinkState.NO_ROOM));
+
+            JMSConsumer consumer = consumer(link.remote, peer.queueAddress(queue));
+            Set<String> received = new HashSet<>();
+            while (received.size() < count) {
+                received.add(next(link, consumer).getBody(String.class));
+            }
         }
     }
 

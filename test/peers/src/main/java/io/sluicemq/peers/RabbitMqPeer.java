@@ -97,7 +97,10 @@ final class RabbitMqPeer implements PeerBroker {
     @Override
     public void declare(String queue) throws Exception {
         try (Connection connection = factory.newConnection()) {
-            connection.createChannel().queueDeclare(queue, true, false, false, Map.of("x-queue-type", queueType));
+            Map<String, Object> arguments = queue.equals(LIMITED_QUEUE)
+                    ? Map.of("x-queue-type", queueType, "x-max-length", LIMIT, "x-overflow", "reject-publish")
+                    : Map.of("x-queue-type", queueType);
+            connection.createChannel().queueDeclare(queue, true, false, false, arguments);
         }
     }
 
