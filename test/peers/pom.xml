@@ -16,7 +16,7 @@
     <broker-j.version>10.1.0</broker-j.version>
   </properties>
   <dependencyManagement>
-    <!-- The brokers share one class path, on which SluiceMQ's newer versions must win. -->
+    <!-- The brokers share one class path, on which the newest versions must win. -->
     <dependencies>
       <dependency>
         <groupId>tools.jackson.core</groupId>
@@ -27,6 +27,11 @@
         <groupId>io.micrometer</groupId>
         <artifactId>micrometer-core</artifactId>
         <version>${micrometer.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.qpid</groupId>
+        <artifactId>proton-j</artifactId>
+        <version>0.35.0</version>
       </dependency>
     </dependencies>
   </dependencyManagement>

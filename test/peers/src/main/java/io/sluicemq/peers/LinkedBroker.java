@@ -37,6 +37,8 @@ final class LinkedBroker implements AutoCloseable {
         broker = SluiceMQ.builder().config(config).port(0).ioThreads(1).start();
         local = connect(broker.amqpPort(), USER);
         remote = connect(peer.port(), "guest");
+        local.start();
+        remote.start();
     }
 
     private static JMSContext connect(int port, String user) {
@@ -46,6 +48,14 @@ final class LinkedBroker implements AutoCloseable {
 
     LinkStatus status() {
         return broker.links().getFirst();
+    }
+
+    String describe() {
+        try {
+            return status().toString();
+        } catch (IllegalStateException stopped) {
+            return stopped.toString();
+        }
     }
 
     void awaitStatus(Consumer<LinkStatus> assertion) {

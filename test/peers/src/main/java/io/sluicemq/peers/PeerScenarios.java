@@ -126,10 +126,11 @@ final class PeerScenarios {
         try (LinkedBroker link = link("federations", "oversized", "consumer-window-size: 0")) {
             String address = peer.queueAddress("oversized");
             link.remote.createProducer().send(link.remote.createQueue(address), new byte[3 << 20]);
-            link.remote.createProducer().send(link.remote.createQueue(address), "small");
-            JMSConsumer local = consumer(link.local, "oversized");
-            link.awaitStatus(status -> assertThat(status.links()).anyMatch(each -> each.messages() > 0 || each.state() == LinkState.REFUSED));
-            System.out.println("OVERSIZED " + peer + link.status());
+            send(link.remote, address);
+            expect(link, consumer(link.local, "oversized"), index -> true);
+            assertThat(link.status().toString()).contains("size limit");
+            link.local.close();
+            link.broker.stop();
 
             assertThat(next(link, consumer(link.remote, address)).getBody(byte[].class)).hasSize(3 << 20);
         }
@@ -253,7 +254,7 @@ final class PeerScenarios {
     private static Message next(LinkedBroker link, JMSConsumer consumer) {
         Message message = consumer.receive(LinkedBroker.TIMEOUT.toMillis());
         if (message == null) {
-            throw new AssertionError("Timeout waiting for a message: " + link.status());
+            throw new AssertionError("Timeout waiting for a message: " + link.describe());
         }
         return message;
     }

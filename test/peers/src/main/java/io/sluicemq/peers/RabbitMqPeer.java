@@ -4,7 +4,6 @@ import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import jakarta.jms.IllegalStateException;
 import java.io.File;
 import java.io.IOException;
 import java.net.InetAddress;

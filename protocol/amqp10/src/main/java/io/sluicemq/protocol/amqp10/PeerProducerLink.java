@@ -168,7 +168,11 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
             credit().spend();
             credit().releaseUnused();
             handler.onInvalidMessage(
-                    error, presettled ? null : state -> session().dispositions().disposeIncoming(id, true, state));
+                    error, presettled ? null : state -> {
+                        if (state != null) {
+                            session().dispositions().disposeIncoming(id, true, state);
+                        }
+                    });
         }
     }
 
@@ -206,7 +210,13 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
     }
 
     private Consumer<DeliveryState> settlement(IncomingDelivery received) {
-        return received == null ? null : state -> finish(received, state instanceof Accepted ? null : state);
+        return received == null ? null : state -> {
+            if (state == null) {
+                removeUnsettled(received);
+            } else {
+                finish(received, state instanceof Accepted ? null : state);
+            }
+        };
     }
 
     // ---- shutdown

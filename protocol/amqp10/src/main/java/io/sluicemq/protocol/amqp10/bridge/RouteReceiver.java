@@ -24,7 +24,6 @@ import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.UnknownDescribedType;
 import org.apache.qpid.protonj2.types.UnsignedLong;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
-import org.apache.qpid.protonj2.types.messaging.Modified;
 import org.apache.qpid.protonj2.types.messaging.Rejected;
 import org.apache.qpid.protonj2.types.messaging.Released;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
@@ -383,8 +382,8 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         schedule();
         route.onMessageRefused(describe(cause) + (settlement == null ? "; the pre-settled message was dropped" : ""));
         if (settlement != null && peer.isForeign()) {
-            // Another product may discard a rejected message.
-            settlement.accept(new Modified(true, true));
+            // RabbitMQ discards a message that is rejected or undeliverable here, and resends a released one at once.
+            settlement.accept(null);
         } else if (settlement != null) {
             refusing = true;
             stop();

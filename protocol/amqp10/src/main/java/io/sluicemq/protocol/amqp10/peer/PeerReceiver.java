@@ -55,7 +55,10 @@ public interface PeerReceiver extends PeerLink {
         /** Publishes a message. {@code settlement} is null, and the tag 0, for a pre-settled delivery. */
         void onMessage(Message message, long tag, Consumer<DeliveryState> settlement);
 
-        /** Receives a delivery that is malformed or too large. {@code settlement} is null if it is pre-settled. */
+        /**
+         * Receives a delivery that is malformed or too large. {@code settlement} is null if it is pre-settled. Passing
+         * it null sends no outcome, so the peer holds the message until the link ends.
+         */
         void onInvalidMessage(ErrorCondition error, Consumer<DeliveryState> settlement);
     }
 }
