@@ -31,5 +31,14 @@ interface PeerBroker {
         return queue;
     }
 
+    default String topicAddress(String topic) {
+        return topic;
+    }
+
+    /** Whether a receiver can attach to a topic. Otherwise {@link #declare} binds each queue to the topic of its name. */
+    default boolean hasSubscriptions() {
+        return true;
+    }
+
     void stop() throws Exception;
 }

@@ -54,6 +54,10 @@ final class PeerScenarios {
             all.put("bridge, " + type, () -> bridge(type));
         }
         all.put("bridge from an AMQP 0-9-1 producer", this::convert);
+        all.put("bridge of a topic", this::bridgeTopic);
+        if (peer.hasSubscriptions()) {
+            all.put("federation of a topic", this::federateTopic);
+        }
         if (!peer.createsQueues()) {
             all.put("missing remote queue", this::missingQueue);
         }
@@ -162,6 +166,33 @@ final class PeerScenarios {
                 assertThat(status.sent()).isEqualTo(MESSAGES);
                 assertThat(status.links()).extracting(LinkStatus.Destination::unsettled).containsExactly(0L);
             });
+        }
+    }
+
+    private void bridgeTopic() throws Exception {
+        peer.declare("news");
+        try (LinkedBroker link = new LinkedBroker(peer, "bridges", "guest", "topics: [news, unheard], forward: always")) {
+            JMSConsumer subscriber = peer.hasSubscriptions()
+                    ? link.remote.createConsumer(link.remote.createTopic(peer.topicAddress("news")))
+                    : consumer(link.remote, peer.queueAddress("news"));
+            link.local.createProducer().send(link.local.createTopic("unheard"), "no subscriber");
+            link.local.createProducer().send(link.local.createTopic("news"), "headline");
+
+            assertThat(next(link, subscriber).getBody(String.class)).isEqualTo("headline");
+            link.awaitStatus(status -> assertThat(status.sent()).as(status.toString()).isEqualTo(2));
+        }
+    }
+
+    private void federateTopic() throws Exception {
+        try (LinkedBroker link = new LinkedBroker(peer, "federations", "guest", "topics: [prices]")) {
+            JMSConsumer first = link.local.createConsumer(link.local.createTopic("prices"));
+            JMSConsumer second = link.local.createConsumer(link.local.createTopic("prices"));
+            link.awaitStatus(status -> assertThat(status.links()).anyMatch(each -> each.credit() > 0));
+            link.remote.createProducer().send(link.remote.createTopic(peer.topicAddress("prices")), "42");
+
+            assertThat(next(link, first).getBody(String.class)).isEqualTo("42");
+            assertThat(next(link, second).getBody(String.class)).isEqualTo("42");
+            link.awaitStatus(status -> assertThat(status.received()).isOne());
         }
     }
 

@@ -89,6 +89,11 @@ final class RabbitMqPeer implements PeerBroker {
     }
 
     @Override
+    public boolean hasSubscriptions() {
+        return false;
+    }
+
+    @Override
     public boolean appliesSelectors() {
         return false;
     }
@@ -99,7 +104,9 @@ final class RabbitMqPeer implements PeerBroker {
             Map<String, Object> arguments = queue.equals(LIMITED_QUEUE)
                     ? Map.of("x-queue-type", queueType, "x-max-length", LIMIT, "x-overflow", "reject-publish")
                     : Map.of("x-queue-type", queueType);
-            connection.createChannel().queueDeclare(queue, true, false, false, arguments);
+            var channel = connection.createChannel();
+            channel.queueDeclare(queue, true, false, false, arguments);
+            channel.queueBind(queue, "amq.topic", queue);
         }
     }
 

@@ -102,6 +102,12 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
         }
     }
 
+    /** ActiveMQ can send the deliveries that it has buffered after its credit is reduced. */
+    @Override
+    boolean toleratesCreditOverrun() {
+        return true;
+    }
+
     /** The handler limits the unsettled deliveries. */
     @Override
     boolean canGrantCredit() {

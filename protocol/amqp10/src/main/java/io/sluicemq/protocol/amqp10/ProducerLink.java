@@ -284,6 +284,11 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         return attached() && !tooManyUnsettled();
     }
 
+    /** Whether the sender may exceed its credit by up to one window. */
+    boolean toleratesCreditOverrun() {
+        return false;
+    }
+
     private boolean tooManyUnsettled() {
         return tags.size() >= MAX_UNSETTLED_WINDOWS * connection().options().windowMessages();
     }

@@ -28,6 +28,9 @@ final class ProducerLinkCredit {
     private int credit;
     /** The highest delivery-count ever permitted. Transfers up to it remain valid after credit is revoked. */
     private int highestLimit;
+
+    /** The most credit that the peer has held. */
+    private int peakCredit;
     private int estimateBytes = INITIAL_ESTIMATE_BYTES;
     private boolean estimated;
     private boolean throttled;
@@ -68,7 +71,7 @@ final class ProducerLinkCredit {
     }
 
     boolean permitsDelivery() {
-        return deliveryCount - highestLimit < 0;
+        return deliveryCount - highestLimit < (link.toleratesCreditOverrun() ? peakCredit : 0);
     }
 
     // ---- granting credit
@@ -125,6 +128,7 @@ final class ProducerLinkCredit {
 
     private void grant(int messages) {
         credit += messages;
+        peakCredit = Math.max(peakCredit, credit);
         if (deliveryCount + credit - highestLimit > 0) {
             highestLimit = deliveryCount + credit;
         }

@@ -1,0 +1,53 @@
+package io.sluicemq.peers;
+
+import java.nio.file.Path;
+import java.util.Set;
+import org.apache.activemq.artemis.core.config.impl.ConfigurationImpl;
+import org.apache.activemq.artemis.core.security.CheckType;
+import org.apache.activemq.artemis.core.security.Role;
+import org.apache.activemq.artemis.core.server.embedded.EmbeddedActiveMQ;
+import org.apache.activemq.artemis.core.settings.impl.AddressFullMessagePolicy;
+import org.apache.activemq.artemis.core.settings.impl.AddressSettings;
+import org.apache.activemq.artemis.spi.core.security.ActiveMQSecurityManager;
+
+/** Apache Artemis, in memory. */
+final class ArtemisPeer implements PeerBroker {
+
+    private final EmbeddedActiveMQ broker = new EmbeddedActiveMQ();
+
+    ArtemisPeer(Path directory) throws Exception {
+        ConfigurationImpl config = new ConfigurationImpl();
+        config.setBrokerInstance(directory.toFile());
+        config.setPersistenceEnabled(false)
+                .setJMXManagementEnabled(false)
+                .setMaxDiskUsage(-1)
+                .addAddressSetting(LIMITED_QUEUE, new AddressSettings()
+                        .setMaxSizeMessages(LIMIT)
+                        .setAddressFullMessagePolicy(AddressFullMessagePolicy.FAIL))
+                .addAcceptorConfiguration("amqp", "tcp://127.0.0.1:0?protocols=AMQP;amqpMinLargeMessageSize=-1");
+        broker.setConfiguration(config).setSecurityManager(new GuestOnly()).start();
+    }
+
+    @Override
+    public int port() {
+        return broker.getActiveMQServer().getRemotingService().getAcceptor("amqp").getActualPort();
+    }
+
+    @Override
+    public void stop() throws Exception {
+        broker.stop();
+    }
+
+    private static final class GuestOnly implements ActiveMQSecurityManager {
+
+        @Override
+        public boolean validateUser(String user, String password) {
+            return "guest".equals(user) && "guest".equals(password);
+        }
+
+        @Override
+        public boolean validateUserAndRole(String user, String password, Set<Role> roles, CheckType check) {
+            return validateUser(user, password);
+        }
+    }
+}
