@@ -55,10 +55,12 @@ final class LinkReport {
             case "no-capacity" -> "been waiting for consumer capacity";
             default -> "been " + state.replace('-', ' ');
         };
+        String peer = link.path("peer").asString();
+        boolean namedInReason = link.path("reasons").path(0).asString("").contains(peer);
         long inDoubt = link.path("in_doubt").asLong(0);
         return link.path("kind").asString() + " " + link.path("name").asString() + " has " + condition + " for "
-                + UnitFormat.millis(link.path("since_ms").asLong()) + (outgoing ? " (to " : " (from ")
-                + link.path("peer").asString()
-                + (inDoubt == 0 ? "" : ", " + UnitFormat.count(inDoubt, "message") + " in doubt") + ")";
+                + UnitFormat.millis(link.path("since_ms").asLong())
+                + (namedInReason ? "" : (outgoing ? " (to " : " (from ") + peer + ")")
+                + (inDoubt == 0 ? "" : ", " + UnitFormat.count(inDoubt, "message") + " in doubt");
     }
 }

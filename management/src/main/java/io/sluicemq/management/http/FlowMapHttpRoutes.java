@@ -11,6 +11,7 @@ import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.BrokerSnapshotCache.QueueSummary;
 import java.util.ArrayList;
@@ -121,7 +122,8 @@ final class FlowMapHttpRoutes {
         links.append(call, json, row -> {
             NodeId node = new NodeId(row.virtualHost(), row.queue());
             return queues.contains(node) || exchanges.containsKey(node)
-                    || (name == null && row.isBlocked() && hosts.contains(row.virtualHost()));
+                    || (name == null && (row.isBlocked() || broker.queue(row.virtualHost(), row.queue()).isEmpty())
+                            && hosts.contains(row.virtualHost()));
         });
         json.put("connections", connections.size());
         json.set("left_out", omitted.put("queues", selection.omitted().queues()));
@@ -231,7 +233,9 @@ final class FlowMapHttpRoutes {
     }
 
     private static boolean isUsed(QueueView queue) {
-        return queue.blockedProducers() > 0 || queue.messages() > 0 || queue.consumers() > 0
+        // A link's own queues always have a consumer.
+        boolean consumed = queue.consumers() > 0 && !queue.name().startsWith(LinkQueueSpec.PREFIX);
+        return queue.blockedProducers() > 0 || queue.messages() > 0 || consumed
                 || BrokerSnapshotCache.throughput(queue.rates()) > 0;
     }
 

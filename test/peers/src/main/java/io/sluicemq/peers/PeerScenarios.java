@@ -54,6 +54,7 @@ final class PeerScenarios {
             all.put("bridge, " + type, () -> bridge(type));
         }
         all.put("bridge from an AMQP 0-9-1 producer", this::convert);
+        all.put("two brokers linked at once", this::relay);
         all.put("bridge of a topic", this::bridgeTopic);
         if (peer.hasSubscriptions()) {
             all.put("federation of a topic", this::federateTopic);
@@ -169,6 +170,15 @@ final class PeerScenarios {
         }
     }
 
+    private void relay() throws Exception {
+        try (LinkedBroker source = link("bridges", "relayed", "forward: always");
+                LinkedBroker sink = new LinkedBroker(peer, "federations", "guest", "queues: [relayed]")) {
+            source.local.createProducer().send(source.local.createQueue("relayed"), "via the peer");
+
+            assertThat(next(sink, consumer(sink.local, "relayed")).getBody(String.class)).isEqualTo("via the peer");
+        }
+    }
+
     private void bridgeTopic() throws Exception {
         peer.declare("news");
         try (LinkedBroker link = new LinkedBroker(peer, "bridges", "guest", "topics: [news, unheard], forward: always")) {
@@ -255,7 +265,7 @@ final class PeerScenarios {
         }
     }
 
-    /** ActiveMQ may reorder persistent and transient messages, so order is checked within each kind. */
+    /** JMS guarantees order only within each delivery mode. */
     private static void expect(LinkedBroker link, JMSConsumer consumer, IntPredicate wanted) throws JMSException {
         List<Integer> expected = IntStream.range(0, MESSAGES).filter(wanted).boxed().toList();
         List<Integer> received = new ArrayList<>();

@@ -6,7 +6,7 @@ import * as f from '../format.js';
 import {
     chip, exchangeLink, exchangeName, usageOf, usageMeter, usageText, link, severity, panel, table, title,
 } from '../components.js';
-import {linkId, linksPanel, stateText} from './links.js';
+import {isLinkConsumer, linkId, linksPanel, stateText} from './links.js';
 import {explainBlocking} from './why.js';
 
 const WIDTH = 1120;
@@ -23,6 +23,7 @@ export const flow = {
         const data = await api.get('/api/flow' + api.query(kind === undefined || kind === 'vhost'
             ? {vhost: vhost || params.get('vhost'), most: MAX_NODES} : {kind, vhost, name, most: MAX_NODES}), signal);
         data.at = Date.now();
+        data.consumers = data.consumers.filter(each => !isLinkConsumer(each, data.links));
         computeRates(data, state);
         return data;
     },

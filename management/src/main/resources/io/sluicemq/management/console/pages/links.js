@@ -8,12 +8,16 @@ export const linkId = each => [each.vhost, each.name, each.peer, each.direction]
 
 export const stateText = each => each.state.replace('-', ' ');
 
+/** Whether a consumer is the local end of a link, which has its own node on the flow map. */
+export const isLinkConsumer = ({consumer_tag: tag, queue}, links) => links.some(each => each.vhost === queue.vhost
+    && each.queue === queue.name && (tag === 'link ' + each.name || tag.startsWith('link ' + each.name + ' from ')));
+
 /** Returns null if there are no links. */
 export function linksPanel({links, links_left_out: leftOut}) {
     return links.length === 0 ? null : panel('Links to other brokers', table({
         caption: 'Links by queue', rows: links, key: each => linkId(each) + each.queue, empty: 'No links.',
         columns: [
-            {name: 'Link', slim: true, cell: each => each.kind + ' ' + each.name},
+            {name: 'Link', cell: each => each.kind + ' ' + each.name},
             {name: 'Queue', cell: each => each.queue ?? ''},
             {name: 'Peer', cell: each => (each.direction === 'out' ? 'to ' : 'from ') + each.peer},
             {name: 'State', cell: each => chip(each.blocked ? 'bad' : each.state === 'flowing' ? 'good' : 'neutral', stateText(each))},

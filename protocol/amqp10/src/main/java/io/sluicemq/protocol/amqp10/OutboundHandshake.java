@@ -153,6 +153,9 @@ final class OutboundHandshake implements ConnectionHandshake {
         // The patterns may exceed the 512 bytes of §2.4.1. Brokers accept a larger open frame after authentication.
         connection.peerFrameMax(connection.options().frameMax());
         Open open = Amqp10Handshake.newOpen(connection.options(), handler.onSession(session));
+        // ActiveMQ allows one connection per container ID, and may not have noticed that the previous one is dead.
+        long suffix = (connection.loop().currentTimeMillis() << Integer.SIZE) + login.name().hashCode();
+        open.setContainerId(open.getContainerId() + "-" + Long.toHexString(suffix));
         connection.write(0, open.setHostname(login.hostname()));
     }
 

@@ -6,6 +6,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.messaging.Released;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Open;
 
 /** The conventions of the peer's product, which its open frame identifies. */
@@ -58,6 +60,16 @@ enum PeerDialect {
     /** Returns the link properties that rank a receiver below the peer's own consumers. */
     Map<Symbol, Object> lowPriority() {
         return Map.of(Symbol.valueOf(this == RABBITMQ ? "rabbitmq:priority" : "priority"), -1);
+    }
+
+    /** Broker-J drops the connection if it reads settled and unsettled deliveries of one link in the same batch. */
+    boolean acceptsMixedSettlement() {
+        return this != BROKER_J;
+    }
+
+    /** Returns whether the outcome only means that a topic has no subscriber. */
+    boolean isUnroutable(DeliveryState outcome) {
+        return this == RABBITMQ && outcome instanceof Released;
     }
 
     boolean acceptsOtherUserIds() {

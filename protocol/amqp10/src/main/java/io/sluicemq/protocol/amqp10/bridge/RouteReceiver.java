@@ -111,7 +111,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             updateCredit();
         } else if (link != null) {
             open();
-        } else if (declaration == null) {
+        } else if (declaration == null && !peer.isForeign()) {
             peer.session().describeQueue(route.queue(), request(found -> declaration = found));
         } else if (!attachRequested) {
             attachRequested = true;

@@ -277,7 +277,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
         return switch (peer.entry().policy().dispatchType()) {
             case ALWAYS_SYNC -> false;
             case ALWAYS_ASYNC -> true;
-            case AUTO -> !delivery.message().durable();
+            case AUTO -> !delivery.message().durable() && peer.dialect().acceptsMixedSettlement();
         };
     }
 
@@ -302,7 +302,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
     @Override
     public void onOutcome(Delivery delivery, DeliveryState outcome) {
         ErrorCondition cause = outcome instanceof Rejected rejected ? rejected.getError() : null;
-        if (outcome instanceof Accepted) {
+        if (outcome instanceof Accepted || (route.linkQueue() != null && peer.dialect().isUnroutable(outcome))) {
             route.onTransferred(error() == null);
             settleLater(delivery, Outcome.ACCEPTED);
         } else if (cause != null && MESSAGE_ERRORS.contains(cause.getCondition())) {
