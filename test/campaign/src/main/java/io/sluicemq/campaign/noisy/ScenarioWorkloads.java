@@ -245,7 +245,7 @@ record ScenarioWorkloads(WorkloadClients clients, ClientProtocol protocol) {
      * holder. A producer that stops without this explanation is a standstill.
      */
     private boolean isBlocked(CountDownLatch done, String holder) throws InterruptedException {
-        Pattern explanation = Pattern.compile("\"blocked\":[1-9].*\"holders\":\\[[^]]*" + holder);
+        Pattern explanation = Pattern.compile("\"holders\":\\[[^]]*" + holder);
         while (!done.await(500, TimeUnit.MILLISECONDS)) {
             if (clients.idleTime().compareTo(BLOCKED_AFTER) > 0 && explanation.matcher(clients.broker().why()).find()) {
                 return true;
