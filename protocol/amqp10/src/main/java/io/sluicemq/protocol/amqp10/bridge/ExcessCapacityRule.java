@@ -11,6 +11,9 @@ import java.util.concurrent.TimeUnit;
  */
 final class ExcessCapacityRule {
 
+    /** The delay until the target falls after a burst. */
+    static final long DECAY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
     /** Covers the scheduling delays that the measurements omit. */
     private static final long MIN_ROUND_TRIP_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
@@ -47,18 +50,31 @@ final class ExcessCapacityRule {
         return average == 0 ? sample : average + (sample - average) / SMOOTHING;
     }
 
+    /** Returns whether the target will fall even if no further event occurs. */
+    boolean isDecaying() {
+        return !samples.isEmpty();
+    }
+
     long target(QueueDemand demand, long nowNanos) {
+        if (!demand.hasDemand()) {
+            samples.clear(); // the next consumer may be much slower
+            consumed = demand.consumed();
+            return 0;
+        }
+        long window = 2 * Math.max(MIN_ROUND_TRIP_NANOS, networkNanos + 2 * storeNanos);
+        // Consumers that are waiting for a late batch have not slowed down.
+        long maxAge = demand.consumed() == consumed ? window + DECAY_NANOS : window;
+        while (!samples.isEmpty() && nowNanos - samples.peekFirst().nanos() > maxAge) {
+            samples.pollFirst();
+        }
         if (demand.consumed() != consumed) {
-            long window = 2 * Math.max(MIN_ROUND_TRIP_NANOS, networkNanos + 2 * storeNanos);
-            while (!samples.isEmpty() && nowNanos - samples.peekFirst().nanos() > window) {
-                samples.pollFirst();
-            }
             if (samples.isEmpty() || nowNanos - samples.peekLast().nanos() > window / SAMPLES_PER_WINDOW) {
                 samples.add(new Sample(nowNanos, consumed));
             }
             consumed = demand.consumed();
         }
-        long taken = samples.isEmpty() ? 0 : Math.max(0, consumed - samples.peekFirst().consumed());
+        // A consumer that is slower than the window still needs its next message.
+        long taken = samples.isEmpty() ? Math.min(1, consumed) : Math.max(0, consumed - samples.peekFirst().consumed());
         return Math.ceilDiv(Math.min(demand.freeCredit(), Integer.MAX_VALUE), Math.max(1, demand.upstreams())) + taken;
     }
 

@@ -190,7 +190,7 @@ final class QueueRoute {
         if (mayInitiate && inDoubt && queueExists()) {
             return new RouteSender(this, RouteSender.Purpose.RESOLVE);
         }
-        if (!waiting.isEmpty() || !mayInitiate || demand == null || !(outgoing || demand.hasDemand())) {
+        if (!waiting.isEmpty() || !mayInitiate || demand == null || !(outgoing ? queueExists() : demand.hasDemand())) {
             return waiting.poll();
         }
         if (TopicRoutes.unsupported(this) instanceof String reason) {

@@ -58,6 +58,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     private final WithheldCreditReporter reporter;
     private final LinkTimer linger = new LinkTimer(loop);
     private final LinkTimer quiet = new LinkTimer(loop);
+    private final LinkTimer decay = new LinkTimer(loop);
     private PeerReceiver link;
     private Attach remote;
     private InboundStream stream;
@@ -239,7 +240,13 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             activePeriod = peer.window().onActive(activePeriod, now);
             quiet.cancel();
         }
-        long wanted = capacity != null && route.hasDemand() ? capacity.target(route.demand(), now) : Long.MAX_VALUE;
+        long wanted = Long.MAX_VALUE;
+        if (capacity != null && route.demand() != null) {
+            wanted = capacity.target(route.demand(), now);
+            if (capacity.isDecaying()) {
+                decay.start(ExcessCapacityRule.DECAY_NANOS, this::schedule);
+            }
+        }
         target = (int) Math.min(wanted, peer.entry().policy().prefetchSize());
         List<String> previous = via;
         via = demandPath();
@@ -440,6 +447,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     private void close() {
         linger.cancel();
         quiet.cancel();
+        decay.cancel();
         reporter.close();
         if (interestWatch != null) {
             interestWatch.close();
