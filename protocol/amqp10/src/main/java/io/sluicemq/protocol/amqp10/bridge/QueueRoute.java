@@ -293,7 +293,7 @@ final class QueueRoute {
         if (failure != null) {
             shown = LinkState.REFUSED;
             causes = List.of(failure);
-        } else if (state == LinkState.FLOWING && refusedMessage != null) {
+        } else if (!state.isBlocked() && refusedMessage != null) {
             shown = hasRefusedRecently() ? LinkState.REFUSED : state;
             causes = List.of(refusedMessage);
         }
