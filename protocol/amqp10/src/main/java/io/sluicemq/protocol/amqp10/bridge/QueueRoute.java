@@ -190,7 +190,9 @@ final class QueueRoute {
         if (mayInitiate && inDoubt && queueExists()) {
             return new RouteSender(this, RouteSender.Purpose.RESOLVE);
         }
-        if (!waiting.isEmpty() || !mayInitiate || demand == null || !(outgoing ? queueExists() : demand.hasDemand())) {
+        // A sender declares its link queue itself.
+        boolean needed = outgoing ? linkQueue != null || queueExists() : hasDemand();
+        if (!waiting.isEmpty() || !mayInitiate || demand == null || !needed) {
             return waiting.poll();
         }
         if (TopicRoutes.unsupported(this) instanceof String reason) {
