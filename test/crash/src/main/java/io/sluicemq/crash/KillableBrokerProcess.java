@@ -3,6 +3,7 @@ package io.sluicemq.crash;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,7 +26,7 @@ final class KillableBrokerProcess implements AutoCloseable {
     private static final long START_TIMEOUT_SECONDS = 60;
     private static final long STOP_TIMEOUT_SECONDS = 30;
     static final Pattern READY =
-            Pattern.compile("SluiceMQ ready in (\\d+) ms: amqp://127\\.0\\.0\\.1:(\\d+) .*");
+            Pattern.compile("SluiceMQ ready in (\\d+) ms: amqp://127\\.0\\.0\\.1:(\\d+),? .*");
 
     private static final TestBrokerAotCache JVM = new TestBrokerAotCache("-Xmx256m", "-XX:+UseSerialGC",
             "-XX:TieredStopAtLevel=1", "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow");
@@ -33,11 +34,13 @@ final class KillableBrokerProcess implements AutoCloseable {
     private final Process process;
     private final int port;
     private final long startMillis;
+    private final String readyLine;
 
-    private KillableBrokerProcess(Process process, int port, long startMillis) {
+    private KillableBrokerProcess(Process process, int port, long startMillis, String readyLine) {
         this.process = process;
         this.port = port;
         this.startMillis = startMillis;
+        this.readyLine = readyLine;
     }
 
     /**
@@ -63,7 +66,7 @@ final class KillableBrokerProcess implements AutoCloseable {
             }
             ready = true;
             return new KillableBrokerProcess(process, Integer.parseInt(matcher.group(2)),
-                    Long.parseLong(matcher.group(1)));
+                    Long.parseLong(matcher.group(1)), line);
         } finally {
             if (!ready) {
                 process.destroyForcibly();
@@ -128,6 +131,11 @@ final class KillableBrokerProcess implements AutoCloseable {
 
     int port() {
         return port;
+    }
+
+    /** Returns the address of the HTTP API, which must be enabled. */
+    URI httpUri() {
+        return URI.create(Pattern.compile("http://[0-9.:]+").matcher(readyLine).results().findFirst().orElseThrow().group());
     }
 
     /** Returns the time from JVM start to readiness. */

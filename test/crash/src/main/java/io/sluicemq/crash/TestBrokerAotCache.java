@@ -25,6 +25,15 @@ final class TestBrokerAotCache {
     private static final long TIMEOUT_SECONDS = 120;
     private static final String QUIET = "-Xlog:aot*=off,cds*=off";
 
+    /** Bridges a queue to another virtual host of the same broker. */
+    private static final String CONFIG = """
+            virtual-hosts: [/, remote]
+            address-settings: [{match: bridged, max-size-messages: 2, address-full-policy: block}]
+            bridges:
+              - {name: training, urls: ["amqp://127.0.0.1:PORT"], user: guest, password: guest, queues: [bridged],
+                 forward: always, remote-virtual-host: remote, remote-address: target, max-retry-interval: 100ms}
+            """;
+
     private final List<String> plain;
     private List<String> faster;
 
@@ -57,11 +66,19 @@ final class TestBrokerAotCache {
     }
 
     private List<String> create() throws IOException, InterruptedException {
+        try (LinkFaultProxy proxy = new LinkFaultProxy(new CrashReport())) {
+            return create(proxy);
+        }
+    }
+
+    private List<String> create(LinkFaultProxy proxy) throws IOException, InterruptedException {
         Path dir = Files.createTempDirectory("sluicemq-start-");
         Runtime.getRuntime().addShutdownHook(new Thread(() -> delete(dir)));
+        Files.writeString(dir.resolve("config.yaml"), CONFIG.replace("PORT", Integer.toString(proxy.port())));
         Path cache = dir.resolve("broker.aot");
         List<String> training = with(List.of("-XX:AOTCacheOutput=" + cache, QUIET));
         training.addAll(KillableBrokerProcess.serve());
+        training.addAll(List.of("--config", dir.resolve("config.yaml").toString()));
         training.addAll(List.of("--data", dir.resolve("data").toString()));
         Path log = dir.resolve("log");
         Process process = new ProcessBuilder(training).redirectError(log.toFile()).start();
@@ -69,6 +86,7 @@ final class TestBrokerAotCache {
             String ready = out.readLine();
             Matcher matcher = KillableBrokerProcess.READY.matcher(String.valueOf(ready));
             if (matcher.matches()) {
+                proxy.forwardTo(Integer.parseInt(matcher.group(2)));
                 train(Integer.parseInt(matcher.group(2)));
             }
             process.toHandle().destroy();
@@ -81,13 +99,18 @@ final class TestBrokerAotCache {
         return List.copyOf(with(List.of("-XX:AOTCache=" + cache, QUIET)));
     }
 
-    /** Adds the classes for logins, publishes, deliveries and transactions to the cache. */
+    /** Adds the classes for logins, publishes, deliveries, transactions and links to the cache. */
     private static void train(int port) throws IOException, InterruptedException {
         try (Connection connection = CrashLoadClient.connect(port)) {
             Channel channel = connection.createChannel();
             WorkloadQueues.declare(channel);
             channel.confirmSelect();
             InProcessBroker.publish(channel, WorkloadQueues.FANOUT, "", 0, 300_000);
+            // These exceed the queue's limit, so their confirms wait for the bridge.
+            channel.queueDeclare("bridged", true, false, false, null);
+            for (int i = 0; i < 10; i++) {
+                InProcessBroker.publish(channel, "", "bridged", i, 100);
+            }
             channel.waitForConfirmsOrDie(InProcessBroker.TIMEOUT_MILLIS);
             QueueContentReader.read(connection, new CrashReport());
             Channel transacted = connection.createChannel();
