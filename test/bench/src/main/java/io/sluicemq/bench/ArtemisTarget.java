@@ -121,7 +121,7 @@ final class ArtemisTarget implements BenchmarkTarget {
     }
 
     /** Probes the acceptor with an AMQP 1.0 protocol header. */
-    private static boolean responds(int port) {
+    static boolean responds(int port) {
         try (Socket socket = new Socket()) {
             socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), PROBE_MILLIS);
             socket.setSoTimeout(PROBE_MILLIS);

@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
@@ -12,7 +13,7 @@ import java.util.Map;
 record BrokerDistribution(String group, String artifact, String version) {
 
     private static final Duration FETCH_TIMEOUT = Duration.ofMinutes(15);
-    private static final String COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy";
+    private static final String PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1";
 
     static Path cache() {
         String chosen = System.getenv("SLUICEMQ_PEERS");
@@ -52,22 +53,22 @@ record BrokerDistribution(String group, String artifact, String version) {
 
     private void fetch(ProcessSandbox sandbox, Path checkout, String file, Path archive)
             throws BenchmarkTargetException, IOException, InterruptedException {
-        Path wrapper = checkout.resolve("mvnw");
-        sandbox.run(
-                "fetch " + artifact,
-                sandbox.directory(),
-                Map.of(),
-                FETCH_TIMEOUT,
-                List.of(
-                        Files.isExecutable(wrapper) ? wrapper.toString() : "mvn",
-                        "-q",
-                        "-B",
-                        COPY,
-                        "-Dartifact=" + group + ":" + artifact + ":" + version + ":tar.gz:bin",
-                        "-DoutputDirectory=" + sandbox.directory(),
-                        "-Dmdep.useBaseVersion=true"));
+        runDependencyGoal(sandbox, checkout, "copy",
+                "-Dartifact=" + group + ":" + artifact + ":" + version + ":tar.gz:bin",
+                "-DoutputDirectory=" + sandbox.directory(),
+                "-Dmdep.useBaseVersion=true");
         Path staging = Files.createTempFile(archive.getParent(), artifact, ".part");
         Files.move(sandbox.directory().resolve(file), staging, StandardCopyOption.REPLACE_EXISTING);
         Files.move(staging, archive, StandardCopyOption.ATOMIC_MOVE);
+    }
+
+    /** Runs a goal of the Maven dependency plugin in the sandbox's directory. */
+    static void runDependencyGoal(ProcessSandbox sandbox, Path checkout, String goal, String... options)
+            throws BenchmarkTargetException, InterruptedException {
+        Path wrapper = checkout.resolve("mvnw");
+        List<String> command = new ArrayList<>(
+                List.of(Files.isExecutable(wrapper) ? wrapper.toString() : "mvn", "-q", "-B", PLUGIN + ":" + goal));
+        command.addAll(List.of(options));
+        sandbox.run("download with Maven", sandbox.directory(), Map.of(), FETCH_TIMEOUT, command);
     }
 }
