@@ -196,7 +196,7 @@ final class JournalReader implements JournalWorkerScheduler.Step {
         deliver(in, offset, length, position, request);
     }
 
-    private static void deliver(ByteBuffer in, int offset, int length, long position, JournalReadRequest request)
+    private void deliver(ByteBuffer in, int offset, int length, long position, JournalReadRequest request)
             throws IOException {
         int type = JournalRecordFormat.type(in, offset);
         ByteBuffer payload =
@@ -208,7 +208,7 @@ final class JournalReader implements JournalWorkerScheduler.Step {
         } else if (type <= JournalRecordFormat.MAX_USER_TYPE) {
             request.add(type, payload);
         } else {
-            throw new IOException("the record at journal position " + position + " is an internal control record");
+            throw corrupt(segments.find(position), position); // a retry would find the same internal record
         }
     }
 

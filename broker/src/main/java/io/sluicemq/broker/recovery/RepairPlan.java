@@ -111,6 +111,9 @@ public final class RepairPlan {
                     positions.accept(position);
                 }
             });
+            if (positions.getCount() > 0) {
+                declare(queue.host(), queue.id(), queue.spec(), queue.declaredBy()); // must precede the removals
+            }
             report(queue, positions);
         }
         commit(List.of(), removals);

@@ -66,6 +66,7 @@ public final class CorruptionCampaign implements Callable<Integer> {
                 findings.count("outcome: " + new CorruptionTrial(fault, dir.resolve("data")).run(random.nextInt(3) == 0));
             } catch (IOException | TimeoutException | RuntimeException e) {
                 findings.fault("fault-" + i + ", " + fault + ": " + e);
+                out.println("fault-" + i + " failed: " + e);
                 fault.result().writeTo(dir.resolve("fault-" + i));
             }
             if ((i + 1) % 200 == 0) {

@@ -171,6 +171,26 @@ class StorageFaultTest {
     }
 
     @Test
+    void shouldRemoveACorruptCommittedMessageFromAQueueThatNoCheckpointLists() throws Exception {
+        DirectoryImage image;
+        try (InProcessBroker broker = new InProcessBroker(data)) {
+            broker.declare("orders");
+            Channel transacted = broker.connection.createChannel();
+            transacted.txSelect();
+            for (int id = 0; id < 3; id++) {
+                InProcessBroker.publish(transacted, "", "orders", id, 100);
+            }
+            transacted.txCommit();
+            image = DirectoryImage.readWhenIdle(data);
+        }
+        flip(image, 1);
+
+        assertThat(StorageToolResult.repair(data, false).output()).contains("LOST 1 message of queue 'orders'");
+        assertThat(drain(data, "orders")).containsExactly(0L, 2L);
+        assertThat(data.resolve("quarantine")).doesNotExist();
+    }
+
+    @Test
     void shouldSalvageCompactedMessagesWithoutAnyCheckpoint() throws Exception {
         CorruptionTemplate compacted = CorruptionTemplate.create(data, new Random(1)).getLast();
         for (String name : compacted.image().files().keySet()) {
