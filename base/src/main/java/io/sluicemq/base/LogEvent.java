@@ -169,7 +169,7 @@ public enum LogEvent {
             "The last journal segment was shorter than allocated, which a crash cannot cause. The broker recovered"
                     + " every remaining record; the newest messages may be lost.",
             "Check the file system, or the tool that copied the data directory."),
-    ADDRESS_USAGE_INCOMPLETE(5005, Level.WARN,
+    ADDRESS_USAGE_INCOMPLETE(5006, Level.WARN,
             "Recovery counted some messages only against their queues, so a topic or exchange can exceed its limit.",
             "Drain the queues. If the cause is a read error, check the disk."),
     JOURNAL_FULL(5101, Level.WARN,
