@@ -1,0 +1,94 @@
+package io.sluicemq.interop.link;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.rabbitmq.client.AMQP;
+import com.rabbitmq.client.Channel;
+import io.sluicemq.api.link.LinkState;
+import jakarta.jms.Destination;
+import jakarta.jms.InvalidDestinationException;
+import jakarta.jms.Message;
+import jakarta.jms.MessageConsumer;
+import jakarta.jms.Session;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Request/reply over temporary destinations, against the direction of the links. */
+class LinkedRepliesTest extends LinkedBrokers {
+
+    private static final int TIMEOUT_MILLIS = 30_000;
+
+    @Test
+    void shouldReplyToJmsTemporaryQueuesAndTopicsWhileConnected() throws Exception {
+        Node a = start("a", "");
+        Node b = start("b", entry("federations", a.port(), "queues: [requests]"));
+        Session client = a.jms();
+        Session server = b.jms();
+        MessageConsumer requests = server.createConsumer(server.createQueue("requests"));
+        Destination temporaryQueue = client.createTemporaryQueue();
+        for (Destination replyTo : List.of(temporaryQueue, client.createTemporaryTopic())) {
+            MessageConsumer replies = client.createConsumer(replyTo);
+            Message request = client.createMessage();
+            request.setJMSReplyTo(replyTo);
+            client.createProducer(client.createQueue("requests")).send(request);
+
+            Destination received = requests.receive(TIMEOUT_MILLIS).getJMSReplyTo();
+            server.createProducer(received).send(server.createTextMessage("named"));
+            server.createProducer(null).send(received, server.createTextMessage("anonymous"));
+
+            assertThat(replies.receive(TIMEOUT_MILLIS).getBody(String.class)).isEqualTo("named");
+            assertThat(replies.receive(TIMEOUT_MILLIS).getBody(String.class)).isEqualTo("anonymous");
+        }
+
+        b.reload("");
+
+        eventually(() -> assertThatThrownBy(() -> server.createProducer(temporaryQueue))
+                .isInstanceOf(InvalidDestinationException.class));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldReplyInATransactionAcrossTwoLinks(boolean directReplyTo) throws Exception {
+        String keys = "queues: [requests], max-hops: 2";
+        Node c = start("c", "").declare("requests");
+        Node b = start("b", entry("bridges", c.port(), keys));
+        Node a = start("a", entry("bridges", b.port(), keys)).declare("requests");
+        Channel server = c.channel.getConnection().createChannel();
+        server.txSelect();
+        server.basicConsume("requests", true, (tag, request) -> {
+            server.basicPublish("", request.getProperties().getReplyTo(), null, request.getBody());
+            server.txCommit();
+        }, tag -> {});
+        String replyTo = directReplyTo ? "amq.rabbitmq.reply-to" : a.channel.queueDeclare().getQueue();
+        CompletableFuture<byte[]> reply = new CompletableFuture<>();
+        a.channel.basicConsume(replyTo, true, (tag, delivery) -> reply.complete(delivery.getBody()), tag -> {});
+
+        a.channel.basicPublish(
+                "", "requests", new AMQP.BasicProperties.Builder().replyTo(replyTo).build(), Node.body(7));
+
+        assertThat(reply.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isEqualTo(Node.body(7));
+    }
+
+    @Test
+    void shouldNotDelayRepliesBehindAFullOrDeletedQueue() throws Exception {
+        Node a = start("a", "address-settings: [{match: 'amq.*', max-size-messages: 1, address-full-policy: block}]");
+        Node b = start("b", entry("bridges", a.port(), "forward: always, queues: [q], prefetch-size: 2"));
+        b.awaitLink("q", LinkState.FLOWING);
+        String full = a.channel.queueDeclare().getQueue();
+        String deleted = a.channel.queueDeclare().getQueue();
+        String healthy = a.channel.queueDeclare().getQueue();
+        a.channel.queueDelete(deleted);
+
+        b.publish(full, 0, 20);
+        b.publish(deleted, 0, 20);
+        b.publish(healthy, 0, 20);
+
+        a.consume(healthy, 1, true).awaitInOrder(20);
+        a.consume(full, 1, true).awaitInOrder(20);
+    }
+}
