@@ -131,6 +131,20 @@ class OutboundStreamTest {
     }
 
     @Test
+    void shouldNumberAboveThePeersMarkAfterARestoreAndStillDetectItOnOtherLinks() {
+        fill(Map.of(), "in doubt", "new");
+        attach(0, 1);
+        crash(false);
+        TestLinkConsumer other = new TestLinkConsumer(
+                client, new LinkConsumerSpec("q", "other", "c", List.of(), 1, false, null, 1000, true), 1);
+
+        other.resolves(100).result();
+
+        assertThat(other.delivery(0).number()).isEqualTo(101);
+        assertThat(TestLinkConsumer.numbered(client, "b", 1).resolves(50).error().toString()).contains("restored");
+    }
+
+    @Test
     void shouldKeepAScheduledMessageInDoubt() {
         fill(Map.of());
         client.publishes(persistent("q", "a").notBefore(client.loop.currentTimeMillis() + 10));

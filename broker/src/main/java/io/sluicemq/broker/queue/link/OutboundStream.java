@@ -34,6 +34,9 @@ final class OutboundStream {
     private String peerNode;
     private long sinceMillis;
 
+    /** The highest mark that the peer can have. Unlike the queue's counter, other links do not raise it. */
+    private long maxExpectedMark;
+
     /** Null while the link is detached. */
     LinkConsumer consumer;
 
@@ -41,12 +44,14 @@ final class OutboundStream {
         this.links = links;
         this.queue = links.queue;
         this.link = link;
+        this.maxExpectedMark = links.lastNumber;
         this.peerNode = peerNode;
     }
 
     /** Assigns the next number. The message may be sent once a later {@link #flush} is durable. */
     long number(QueueEntry entry) {
         unrecorded.add(new NumberedPosition(++links.lastNumber, entry.position));
+        maxExpectedMark = links.lastNumber;
         return links.lastNumber;
     }
 
@@ -106,9 +111,9 @@ final class OutboundStream {
             return inDoubt.size() + " messages are in doubt with node " + peerNode + ", but the peer is node " + node
                     + "; it is a different broker or its data directory was replaced";
         }
-        if (hasInDoubt() && mark > links.lastNumber) {
+        if (hasInDoubt() && mark > maxExpectedMark) {
             return inDoubt.size() + " messages are in doubt, and the peer's high-water mark " + mark
-                    + " is above the last sequence number " + links.lastNumber
+                    + " is above the last sequence number " + maxExpectedMark
                     + "; the sender's data directory was restored from a backup";
         }
         peerNode = node;
