@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.link.InDoubtMessages;
+import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
