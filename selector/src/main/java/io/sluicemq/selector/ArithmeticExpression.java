@@ -1,7 +1,5 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.api.Message;
-
 /**
  * A left-associative chain of operations of equal precedence, with Java's numeric promotion (§3.8.1.2). Evaluates to
  * null for a non-numeric operand or an integer division by zero.
@@ -11,7 +9,7 @@ import io.sluicemq.api.Message;
 record ArithmeticExpression(SelectorExpression[] operands, char[] operators) implements SelectorExpression {
 
     @Override
-    public Object evaluate(Message message) {
+    public Object evaluate(SelectorInput message) {
         Object first = operands[0].evaluate(message);
         if (!NumericTypes.isNumber(first)) {
             return null;

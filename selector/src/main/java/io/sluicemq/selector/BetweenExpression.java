@@ -1,6 +1,5 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.api.Message;
 import io.sluicemq.selector.ComparisonExpression.Operator;
 
 /**
@@ -11,7 +10,7 @@ record BetweenExpression(SelectorExpression operand, boolean negated, SelectorEx
         implements SelectorExpression {
 
     @Override
-    public Object evaluate(Message message) {
+    public Object evaluate(SelectorInput message) {
         Object value = operand.evaluate(message);
         if (value == null) {
             return null;

@@ -1,7 +1,5 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.api.Message;
-
 /** One of the comparison operators of §3.8.1.2. */
 record ComparisonExpression(SelectorExpression left, Operator operator, SelectorExpression right)
         implements SelectorExpression {
@@ -64,7 +62,7 @@ record ComparisonExpression(SelectorExpression left, Operator operator, Selector
     }
 
     @Override
-    public Object evaluate(Message message) {
+    public Object evaluate(SelectorInput message) {
         return operator.compare(left.evaluate(message), right.evaluate(message));
     }
 

@@ -7,12 +7,14 @@ import io.sluicemq.api.MessageFilter;
  * A parsed selector. Equality is based on the source text.
  *
  * @param passes how often an evaluation may examine each byte of a message's header
+ * @param cacheSize see {@link SelectorInput}
  */
-record CompiledSelector(String text, SelectorExpression condition, long passes) implements MessageFilter {
+record CompiledSelector(String text, SelectorExpression condition, long passes, int cacheSize)
+        implements MessageFilter {
 
     @Override
     public boolean matches(Message message) {
-        return Boolean.TRUE.equals(condition.evaluate(message));
+        return Boolean.TRUE.equals(condition.evaluate(new SelectorInput(message, cacheSize)));
     }
 
     @Override

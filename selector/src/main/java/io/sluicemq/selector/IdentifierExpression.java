@@ -1,13 +1,11 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.api.Message;
-
-/** A reference to a message property or header field. */
-record IdentifierExpression(String name) implements SelectorExpression {
+/** A reference to a message property or header field; {@code index} numbers the distinct names of a selector. */
+record IdentifierExpression(String name, int index) implements SelectorExpression {
 
     @Override
-    public Object evaluate(Message message) {
-        return message.format().selectorValue(message, name);
+    public Object evaluate(SelectorInput message) {
+        return message.value(name, index);
     }
 
     @Override

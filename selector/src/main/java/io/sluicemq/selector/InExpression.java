@@ -1,6 +1,5 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.api.Message;
 import java.util.Set;
 
 /** [NOT] IN (§3.8.1.2): unknown if the property is absent. */
@@ -8,7 +7,7 @@ record InExpression(IdentifierExpression identifier, boolean negated, Set<String
         implements SelectorExpression {
 
     @Override
-    public Object evaluate(Message message) {
+    public Object evaluate(SelectorInput message) {
         Object value = identifier.evaluate(message);
         if (value == null) {
             return null;

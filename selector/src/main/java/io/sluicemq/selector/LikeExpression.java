@@ -1,13 +1,11 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.api.Message;
-
 /** [NOT] LIKE (§3.8.1.2): unknown if the property is absent. */
 record LikeExpression(IdentifierExpression identifier, boolean negated, LikePattern pattern)
         implements SelectorExpression {
 
     @Override
-    public Object evaluate(Message message) {
+    public Object evaluate(SelectorInput message) {
         Object value = identifier.evaluate(message);
         if (value == null) {
             return null;

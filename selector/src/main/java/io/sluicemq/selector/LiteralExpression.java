@@ -1,12 +1,10 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.api.Message;
-
 /** A String, Boolean, Long or Double constant. */
 record LiteralExpression(Object constant) implements SelectorExpression {
 
     @Override
-    public Object evaluate(Message message) {
+    public Object evaluate(SelectorInput message) {
         return constant;
     }
 

@@ -1,12 +1,10 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.api.Message;
-
 /** NOT (§3.8.1.2): unknown stays unknown. */
 record NotExpression(SelectorExpression condition) implements SelectorExpression {
 
     @Override
-    public Object evaluate(Message message) {
+    public Object evaluate(SelectorInput message) {
         return of(condition.evaluate(message));
     }
 

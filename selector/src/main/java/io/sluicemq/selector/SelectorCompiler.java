@@ -39,6 +39,6 @@ public final class SelectorCompiler {
         }
         SelectorParser parser = new SelectorParser(text);
         SelectorExpression condition = parser.parse();
-        return new CompiledSelector(text, condition, parser.passes());
+        return new CompiledSelector(text, condition, parser.passes(), parser.cacheSize());
     }
 }

@@ -1,8 +1,6 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.api.Message;
-
-/** An immutable node of a selector's syntax tree. Evaluation allocates only arithmetic results and property values. */
+/** An immutable node of a selector's syntax tree. */
 sealed interface SelectorExpression permits
         LiteralExpression, IdentifierExpression, AndExpression, OrExpression, NotExpression, ComparisonExpression,
         BetweenExpression, InExpression, LikeExpression, IsNullExpression, ArithmeticExpression, UnaryMinusExpression {
@@ -27,7 +25,7 @@ sealed interface SelectorExpression permits
     }
 
     /** Returns a String, Boolean, number, incomparable object, or null for SQL NULL (unknown). Never throws. */
-    Object evaluate(Message message);
+    Object evaluate(SelectorInput message);
 
     Type type();
 

@@ -4,8 +4,10 @@ import io.sluicemq.selector.ComparisonExpression.Operator;
 import io.sluicemq.selector.SelectorExpression.Type;
 import io.sluicemq.selector.SelectorToken.Kind;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 
 /**
@@ -38,6 +40,8 @@ final class SelectorParser {
     private SelectorToken token;
     private int depth;
     private long passes;
+    private final Map<String, IdentifierExpression> identifiers = new HashMap<>();
+    private int cacheSize;
 
     SelectorParser(String text) {
         this.lexer = new SelectorLexer(text);
@@ -55,7 +59,11 @@ final class SelectorParser {
 
     /** See {@link CompiledSelector#passes}. Valid after {@link #parse}. */
     long passes() {
-        return passes;
+        return passes + identifiers.size();
+    }
+
+    int cacheSize() {
+        return cacheSize;
     }
 
     // ---- conditions
@@ -111,6 +119,9 @@ final class SelectorParser {
             if (operator.isOrdering()) {
                 ordered(left, begin);
                 ordered(right, position);
+            }
+            if (left instanceof IdentifierExpression && right instanceof IdentifierExpression) {
+                passes++; // the selector's length bounds every other comparison
             }
             return new ComparisonExpression(left, operator, right);
         }
@@ -271,7 +282,6 @@ final class SelectorParser {
             }
             case IDENTIFIER -> {
                 advance();
-                passes++;
                 return identifier(first);
             }
             case KEYWORD -> {
@@ -303,14 +313,21 @@ final class SelectorParser {
     }
 
     /** §3.8.1.1: only six JMS header fields are selectable. The prefixes JMSX and JMS_ denote properties. */
-    private static IdentifierExpression identifier(SelectorToken token) throws InvalidSelectorException {
+    private IdentifierExpression identifier(SelectorToken token) throws InvalidSelectorException {
         String name = token.text();
         if (name.startsWith("JMS") && !name.startsWith("JMSX") && !name.startsWith("JMS_")
                 && !HEADER_FIELDS.contains(name)) {
             throw new InvalidSelectorException(
                     token.description() + " is not a header field that selectors can use", token.position());
         }
-        return new IdentifierExpression(name);
+        IdentifierExpression identifier = identifiers.get(name);
+        if (identifier == null) {
+            identifier = new IdentifierExpression(name, identifiers.size());
+            identifiers.put(name, identifier);
+        } else {
+            cacheSize = Math.max(cacheSize, identifier.index() + 1);
+        }
+        return identifier;
     }
 
     // ---- types

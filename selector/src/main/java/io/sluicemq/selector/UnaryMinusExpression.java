@@ -1,12 +1,10 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.api.Message;
-
 /** Arithmetic negation: null for a non-numeric operand. */
 record UnaryMinusExpression(SelectorExpression operand) implements SelectorExpression {
 
     @Override
-    public Object evaluate(Message message) {
+    public Object evaluate(SelectorInput message) {
         Object value = operand.evaluate(message);
         if (!NumericTypes.isNumber(value)) {
             return null;

@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.sluicemq.api.Message;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -255,5 +257,26 @@ class SelectorCompilerTest {
         assertThat(SelectorCompiler.parse("i = 1")).isEqualTo(SelectorCompiler.parse("i = 1"))
                 .isNotEqualTo(SelectorCompiler.parse("i = 2"));
         assertThat(SelectorCompiler.parse(" i = 1").text()).isEqualTo(" i = 1");
+    }
+
+    @Test
+    void shouldDecodeAndChargeARepeatedPropertyOnce() throws InvalidSelectorException {
+        List<Object> lookups = new ArrayList<>();
+        Map<String, Object> headers = new HashMap<>(Map.of("id", 2)) {
+            @Override
+            public Object get(Object name) {
+                lookups.add(name);
+                return super.get(name);
+            }
+        };
+        Message large = new Message(
+                new SelectorTestMessages(headers), "", "q", List.of(), new byte[100_000], new byte[0], false, 0,
+                Message.NO_TTL, null);
+        String text = "id = 1 OR absent = 1 OR ".repeat(200) + "id = 2";
+
+        assertThat(SelectorCompiler.parse(text).matches(large)).isTrue();
+        assertThat(lookups).containsExactly("id", "absent");
+        assertThat(SelectorCompiler.parse(text).cost(large)).isEqualTo(text.length() + 200_000L);
+        assertThat(SelectorCompiler.parse("a = b OR b = a").cost(large)).isGreaterThan(400_000);
     }
 }
