@@ -65,7 +65,7 @@ final class BrowseOperation implements ConsumerTarget {
         action.guarded(() -> {
             if (bytes < MessageViewMapper.MAX_BYTES) {
                 views.add(MessageViewMapper.of(delivery, maxBodyBytes));
-                bytes += views.getLast().body().length + delivery.message().headerBytes();
+                bytes += MessageViewMapper.heapBytes(views.getLast(), delivery);
             }
         });
         if (!action.isDone()) {

@@ -69,7 +69,7 @@ final class GetOperation {
             release();
             throw e;
         }
-        bytes += views.getLast().body().length + delivery.message().headerBytes();
+        bytes += MessageViewMapper.heapBytes(views.getLast(), delivery);
         delivery.releaseMessage();
         if (taken.size() < max && bytes < MessageViewMapper.MAX_BYTES) {
             action.loop().execute(() -> action.guarded(this::resume)); // yield to other work

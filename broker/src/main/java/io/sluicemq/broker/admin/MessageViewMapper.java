@@ -4,12 +4,13 @@ import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.PortableMessage;
 import io.sluicemq.api.admin.MessageView;
+import io.sluicemq.broker.routing.HeapSizeEstimator;
 import java.util.Arrays;
 
 /** Converts deliveries to admin API message views. */
 final class MessageViewMapper {
 
-    /** Approximate limit on the total body size in one response. */
+    /** Approximate limit on the total {@link #heapBytes} in one response. */
     static final long MAX_BYTES = 16L << 20;
 
     private MessageViewMapper() {}
@@ -26,7 +27,7 @@ final class MessageViewMapper {
             length = data.length();
         }
         byte[] shown = Arrays.copyOfRange(bytes, from, from + Math.min(length, maxBodyBytes));
-        if (shown.length < length) {
+        if (shown.length < length || portable.body() instanceof PortableMessage.Body.Data) {
             // Otherwise the views of one response would keep every complete body in memory.
             portable = new PortableMessage(portable.priority(), portable.properties(), portable.annotations(),
                     portable.headers(), portable.deaths(), new PortableMessage.Body.Data(shown));
@@ -35,5 +36,12 @@ final class MessageViewMapper {
                 message.format().name(), message.exchange(), message.routingKey(), delivery.redelivered(),
                 delivery.deliveryCount(), message.durable(), portable, shown, length, delivery.remaining(),
                 message.publishedMillis(), message.deaths());
+    }
+
+    /** Estimates the memory of a view. Decoded headers can be many times larger than their encoding. */
+    static long heapBytes(MessageView view, Delivery delivery) {
+        long decoded = HeapSizeEstimator.ofValue(view.message().headers())
+                + HeapSizeEstimator.ofValue(view.message().annotations());
+        return view.body().length + Math.max(delivery.message().headerBytes(), decoded / 2); // they are never copied
     }
 }

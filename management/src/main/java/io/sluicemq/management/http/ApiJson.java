@@ -1,15 +1,22 @@
 package io.sluicemq.management.http;
 
+import java.io.IOException;
+import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.StreamWriteFeature;
+import tools.jackson.core.exc.JacksonIOException;
 import tools.jackson.core.json.JsonFactory;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectWriter;
+import tools.jackson.databind.SequenceWriter;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -17,8 +24,17 @@ import tools.jackson.databind.node.ObjectNode;
 /** JSON parsing and serialization for the HTTP API. */
 public final class ApiJson {
 
+    /** A parsed token uses up to fifty times its encoded size, so the request size alone is not a sufficient limit. */
+    private static final int MAX_REQUEST_TOKENS = 20_000;
+
     private static final JsonMapper MAPPER = JsonMapper.builder(JsonFactory.builder()
             .streamReadConstraints(StreamReadConstraints.builder().maxNestingDepth(64).build())
+            .build())
+            .build();
+
+    private static final JsonMapper REQUEST_MAPPER = JsonMapper.builder(JsonFactory.builder()
+            .streamReadConstraints(
+                    StreamReadConstraints.builder().maxNestingDepth(64).maxTokenCount(MAX_REQUEST_TOKENS).build())
             .build())
             .build();
 
@@ -36,17 +52,37 @@ public final class ApiJson {
         return MAPPER.writeValueAsBytes(json);
     }
 
+    /** Writes an array, converting one element at a time. Leaves the stream open. */
+    static <T> void writeArray(OutputStream out, List<T> items, Function<T, JsonNode> toJson) throws IOException {
+        ObjectWriter writer = MAPPER.writer()
+                .withoutFeatures(StreamWriteFeature.AUTO_CLOSE_TARGET, StreamWriteFeature.FLUSH_PASSED_TO_STREAM);
+        try (SequenceWriter array = writer.writeValuesAsArray(out)) {
+            items.forEach(each -> array.write(toJson.apply(each)));
+        } catch (JacksonIOException e) {
+            throw e.getCause();
+        }
+    }
+
     static JsonNode tree(Object value) {
         return MAPPER.valueToTree(value);
     }
 
     /** Parses an object; empty input yields an empty object. */
     static ObjectNode read(byte[] bytes) {
+        return read(MAPPER, bytes);
+    }
+
+    /** Like {@link #read(byte[])}, for untrusted input. */
+    static ObjectNode readRequest(byte[] bytes) {
+        return read(REQUEST_MAPPER, bytes);
+    }
+
+    private static ObjectNode read(JsonMapper mapper, byte[] bytes) {
         if (bytes.length == 0) {
             return object();
         }
         try {
-            if (MAPPER.readTree(bytes) instanceof ObjectNode object) {
+            if (mapper.readTree(bytes) instanceof ObjectNode object) {
                 return object;
             }
         } catch (JacksonException e) {

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
@@ -126,7 +127,7 @@ public final class ApiRequest {
     /** Returns the parsed body; an empty object if there is none. */
     public ObjectNode json() {
         if (json == null) {
-            json = ApiJson.read(body);
+            json = ApiJson.readRequest(body);
         }
         return json;
     }
@@ -195,6 +196,18 @@ public final class ApiRequest {
             throw ApiException.badRequest(name + " is " + value + ": expected an object");
         }
         return ApiJson.plainMap(value);
+    }
+
+    /** Waits for a permit, or fails with a 503 while half of the time remains for the operation itself. */
+    void acquire(Semaphore permits, String busyReason) {
+        try {
+            if (!permits.tryAcquire((deadlineNanos - System.nanoTime()) / 2, TimeUnit.NANOSECONDS)) {
+                throw HttpServer.busy(busyReason);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new ApiException(503, "unavailable", "the server is shutting down");
+        }
     }
 
     /** Waits for a broker operation. At the request deadline, cancels it and fails with a 503. */

@@ -1,5 +1,9 @@
 package io.sluicemq.management.http;
 
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -10,12 +14,27 @@ import tools.jackson.databind.JsonNode;
  *
  * @param contentType null if there is no body
  * @param headers added to the default headers, replacing any with the same name
+ * @param stream if not null, writes the body in place of {@code bytes}; must be called exactly once
  */
-public record ApiResponse(int status, String contentType, byte[] body, Map<String, String> headers) {
+public record ApiResponse(
+        int status, String contentType, byte[] bytes, Map<String, String> headers, BodyWriter stream) {
+
+    /** Encodes a large body as the client reads it. */
+    public interface BodyWriter {
+        void writeTo(OutputStream out) throws IOException;
+    }
 
     private static final byte[] EMPTY = {};
 
     public static final String JSON = "application/json";
+
+    public ApiResponse(int status, String contentType, byte[] body, Map<String, String> headers) {
+        this(status, contentType, body, headers, null);
+    }
+
+    static ApiResponse streamedJson(BodyWriter stream) {
+        return new ApiResponse(200, JSON, EMPTY, Map.of(), stream);
+    }
 
     public static ApiResponse of(JsonNode json) {
         return of(200, json);
@@ -47,6 +66,20 @@ public record ApiResponse(int status, String contentType, byte[] body, Map<Strin
     public ApiResponse withHeader(String name, String value) {
         Map<String, String> more = new LinkedHashMap<>(headers);
         more.put(name, value);
-        return new ApiResponse(status, contentType, body, Map.copyOf(more));
+        return new ApiResponse(status, contentType, bytes, Map.copyOf(more), stream);
+    }
+
+    /** Returns the whole body, consuming {@link #stream} if there is one. */
+    public byte[] body() {
+        if (stream == null) {
+            return bytes;
+        }
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        try {
+            stream.writeTo(out);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return out.toByteArray();
     }
 }

@@ -8,7 +8,6 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.net.StandardSocketOptions;
-import java.nio.ByteBuffer;
 import java.nio.channels.ServerSocketChannel;
 import java.util.EnumSet;
 import java.util.HashMap;
@@ -62,7 +61,7 @@ public final class HttpServer implements AutoCloseable {
     private static final long START_TIMEOUT_MILLIS = 10_000;
     private static final long MAX_DISCARD_BYTES = 64L << 20;
     private static final int MAX_HEADER_BYTES = 16 << 10;
-    /** The body memory budget, as a multiple of the maximum body size. */
+    /** The largest body memory budget, as a multiple of the maximum body size. */
     private static final int MAX_BUFFERED_BODIES = 8;
     private static final long PERMIT_TIMEOUT_SECONDS = 2;
 
@@ -86,7 +85,10 @@ public final class HttpServer implements AutoCloseable {
         this.socket = socket;
         this.tls = options.tls();
         this.requestPermits = new Semaphore(options.maxRequests());
-        this.bodyBudgetKib = new Semaphore(MAX_BUFFERED_BODIES * kibibytes(options.maxRequestBytes()));
+        // Parsing needs about six times a body's size. Small requests must fit beside one of the maximum size.
+        long largest = options.maxRequestBytes();
+        this.bodyBudgetKib = new Semaphore(kibibytes(
+                Math.clamp(Runtime.getRuntime().maxMemory() / 32, largest + largest / 8, MAX_BUFFERED_BODIES * largest)));
         this.starter = Thread.ofPlatform().daemon().name("sluicemq-http-start").unstarted(() -> start(routes));
     }
 
@@ -301,12 +303,12 @@ public final class HttpServer implements AutoCloseable {
             } finally {
                 body.release();
             }
-            send(request, response, callback, body.discard(result));
+            HttpResponseWriter.send(request, response, callback, body.discard(result));
             return true;
         }
     }
 
-    private static ApiException busy(String reason) {
+    static ApiException busy(String reason) {
         return new ApiException(503, "busy", reason).withHeader("Retry-After", "1");
     }
 
@@ -486,27 +488,8 @@ public final class HttpServer implements AutoCloseable {
     /** Reports Jetty's own errors, such as oversized headers, in the API's error format. */
     private static boolean onMalformedRequest(Request request, Response response, Callback callback) {
         int status = response.getStatus() >= 400 ? response.getStatus() : 400;
-        send(request, response, callback, ApiResponse.error(
+        HttpResponseWriter.send(request, response, callback, ApiResponse.error(
                 status, status >= 500 ? "internal_error" : "bad_request", HttpStatus.getMessage(status)));
         return true;
-    }
-
-    private static void send(Request request, Response response, Callback callback, ApiResponse result) {
-        response.setStatus(result.status());
-        var headers = response.getHeaders();
-        headers.put("X-Content-Type-Options", "nosniff");
-        headers.put("X-Frame-Options", "DENY");
-        headers.put("Referrer-Policy", "no-referrer");
-        headers.put("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'");
-        headers.put("Cache-Control", "no-store");
-        if (result.contentType() != null) {
-            headers.put("Content-Type", result.contentType());
-        }
-        result.headers().forEach(headers::put);
-        if (result.status() != 204) {
-            headers.put("Content-Length", result.body().length);
-        }
-        boolean bodiless = request.getMethod().equals("HEAD") || result.body().length == 0;
-        response.write(true, bodiless ? null : ByteBuffer.wrap(result.body()), callback);
     }
 }

@@ -1,6 +1,7 @@
 package io.sluicemq.management.http;
 
-import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -8,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Filters, sorts and paginates a list according to a request's query. Thread-safe once its keys are registered. */
@@ -58,7 +60,10 @@ final class ListPaginator<T> {
 
         /** Writes an array, wrapped in page metadata if paginated. Serializes row by row to limit memory use. */
         ApiResponse toResponse(Function<T, ObjectNode> row, ColumnSelection columns) {
-            ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+            return ApiResponse.streamedJson(out -> write(out, each -> columns.project(row.apply(each))));
+        }
+
+        private void write(OutputStream out, Function<T, JsonNode> row) throws IOException {
             if (!isUnpaged()) {
                 byte[] head = ApiJson.bytes(ApiJson.object()
                         .put("page", number)
@@ -67,20 +72,13 @@ final class ListPaginator<T> {
                         .put("item_count", items.size())
                         .put("filtered_count", filtered)
                         .put("total_count", total));
-                bytes.write(head, 0, head.length - 1); // omit the closing brace
-                bytes.writeBytes(",\"items\":".getBytes(StandardCharsets.UTF_8));
+                out.write(head, 0, head.length - 1); // omit the closing brace
+                out.write(",\"items\":".getBytes(StandardCharsets.UTF_8));
             }
-            char separator = '[';
-            for (T each : items) {
-                bytes.write(separator);
-                separator = ',';
-                bytes.writeBytes(ApiJson.bytes(columns.project(row.apply(each))));
-            }
-            bytes.writeBytes((items.isEmpty() ? "[]" : "]").getBytes(StandardCharsets.UTF_8));
+            ApiJson.writeArray(out, items, row);
             if (!isUnpaged()) {
-                bytes.write('}');
+                out.write('}');
             }
-            return ApiResponse.of(ApiResponse.JSON, bytes.toByteArray());
         }
     }
 

@@ -13,7 +13,10 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.BrokerSnapshotCache.SortEntry;
 import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -28,6 +31,9 @@ final class QueueHttpRoutes {
     private final BrokerAdmin broker;
     private final BrokerSnapshotCache snapshots;
     private final String node;
+    /** Each response holds up to 16 MiB until the client has read it; together they may use a sixteenth of the heap. */
+    private final Semaphore messageResponses =
+            new Semaphore(Math.clamp(Runtime.getRuntime().maxMemory() / (256L << 20), 1, 32), true);
 
     /** Sort keys that are available without querying the queue's event loop. */
     private final ListPaginator<QueueDescriptor> byDefinition = new ListPaginator<>(
@@ -256,14 +262,14 @@ final class QueueHttpRoutes {
                         + "': expected one of ack_requeue_true, ack_requeue_false, reject_requeue_true,"
                         + " reject_requeue_false");
         };
-        return messages(call, call.await(broker.get(
-                call.actor(), info.virtualHost(), info.name(), count(call), mode, truncate(call))));
+        return messages(call, () -> broker.get(
+                call.actor(), info.virtualHost(), info.name(), count(call), mode, truncate(call)));
     }
 
     private ApiResponse browse(ApiRequest call) {
         QueueDescriptor info = find(call);
-        return messages(call, call.await(broker.browse(
-                call.actor(), info.virtualHost(), info.name(), count(call), truncate(call))));
+        return messages(call, () -> broker.browse(
+                call.actor(), info.virtualHost(), info.name(), count(call), truncate(call)));
     }
 
     private static int count(ApiRequest call) {
@@ -274,16 +280,29 @@ final class QueueHttpRoutes {
         return (int) call.bodyNumber("truncate", 0, MAX_BODY_BYTES, DEFAULT_BODY_BYTES);
     }
 
-    private static ApiResponse messages(ApiRequest call, List<MessageView> messages) {
+    /** Validates the request first, because {@code read} may remove the messages from their queue. */
+    private ApiResponse messages(ApiRequest call, Supplier<CompletableFuture<List<MessageView>>> read) {
         boolean base64 = switch (call.text("encoding", "auto")) {
             case "auto" -> false;
             case "base64" -> true;
             default -> throw ApiException.badRequest("encoding is '" + call.text("encoding")
                     + "': expected auto or base64");
         };
-        ArrayNode all = ApiJson.array();
-        messages.forEach(message -> all.add(MessageJsonCodec.json(message, base64)));
-        return ApiResponse.of(all);
+        call.acquire(messageResponses, "too many concurrent requests for messages");
+        List<MessageView> messages;
+        try {
+            messages = call.await(read.get());
+        } catch (RuntimeException e) {
+            messageResponses.release();
+            throw e;
+        }
+        return ApiResponse.streamedJson(out -> {
+            try {
+                ApiJson.writeArray(out, messages, message -> MessageJsonCodec.json(message, base64));
+            } finally {
+                messageResponses.release();
+            }
+        });
     }
 
     private ApiResponse pause(ApiRequest call) {

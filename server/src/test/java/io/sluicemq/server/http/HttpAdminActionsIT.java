@@ -447,4 +447,32 @@ class HttpAdminActionsIT {
         });
         assertThat(broker.failedTasks()).isZero();
     }
+
+    @Test
+    void shouldNotRemoveMessagesForAnInvalidGetRequest() throws Exception {
+        http.put("/api/queues/%2F/q", "{}");
+        publish("q", "tea");
+        String path = "/api/queues/%2F/q/get";
+        assertThat(http.post(path, "{\"ackmode\":\"ack_requeue_false\",\"encoding\":\"utf8\"}").status()).isEqualTo(400);
+        for (int i = 0; i < 33; i++) { // more than the limit of concurrent responses
+            assertThat(http.post(path, "{\"count\":0}").status()).isEqualTo(400);
+            assertThat(http.post(path, "{}").json().get(0).path("payload").asString()).isEqualTo("tea");
+        }
+    }
+
+    @Test
+    void shouldStreamAResponseThatExceedsTheOutputBuffer() throws Exception {
+        http.put("/api/queues/%2F/q", "{}");
+        String escaped = "\0".repeat(40_000);
+        publish("q", escaped);
+        assertThat(http.post("/api/queues/%2F/q/browse", "{}").json().get(0).path("payload").asString())
+                .isEqualTo(escaped);
+    }
+
+    @Test
+    void shouldRefuseARequestWithTooManyJsonTokens() throws Exception {
+        String body = "{\"payload\":\"\",\"properties\":{\"headers\":{\"a\":[" + "{},".repeat(10_000) + "{}]}}}";
+        assertThat(http.post("/api/exchanges/%2F/amq.direct/publish", body).json().path("reason").asString())
+                .contains("20000");
+    }
 }

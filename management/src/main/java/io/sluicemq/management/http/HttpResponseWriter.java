@@ -1,0 +1,49 @@
+package io.sluicemq.management.http;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import org.eclipse.jetty.io.EofException;
+import org.eclipse.jetty.server.Request;
+import org.eclipse.jetty.server.Response;
+import org.eclipse.jetty.util.Callback;
+
+/** Writes an {@link ApiResponse} with the default headers. A streamed body blocks the request's thread. */
+final class HttpResponseWriter {
+
+    private HttpResponseWriter() {}
+
+    static void send(Request request, Response response, Callback callback, ApiResponse result) {
+        response.setStatus(result.status());
+        var headers = response.getHeaders();
+        headers.put("X-Content-Type-Options", "nosniff");
+        headers.put("X-Frame-Options", "DENY");
+        headers.put("Referrer-Policy", "no-referrer");
+        headers.put("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'");
+        headers.put("Cache-Control", "no-store");
+        if (result.contentType() != null) {
+            headers.put("Content-Type", result.contentType());
+        }
+        result.headers().forEach(headers::put);
+        if (result.stream() != null) {
+            stream(Response.asBufferedOutputStream(request, response), callback, result.stream());
+            return;
+        }
+        if (result.status() != 204) {
+            headers.put("Content-Length", result.body().length);
+        }
+        boolean bodiless = request.getMethod().equals("HEAD") || result.body().length == 0;
+        response.write(true, bodiless ? null : ByteBuffer.wrap(result.body()), callback);
+    }
+
+    /** A failure must not close the stream, which would make a partial body look complete. */
+    private static void stream(OutputStream out, Callback callback, ApiResponse.BodyWriter body) {
+        try {
+            body.writeTo(out);
+            out.close();
+            callback.succeeded();
+        } catch (IOException e) {
+            callback.failed(new EofException(e)); // the client is gone, which Jetty need not log
+        }
+    }
+}
