@@ -197,6 +197,7 @@ public final class DeadLetterBacklog {
 
     private void dropFirst() {
         WaitingDeadLetter first = waiting.removeFirst();
+        sent++;
         long position = journaled.completeDeadLetter(PagedIndex.position(first.location));
         long location = PagedIndex.isTransient(first.location) ? position + PagedIndex.TRANSIENT : position;
         dequeue.removeFromJournal(location, first.share, false, first.completion);
