@@ -36,6 +36,10 @@ final class CompactionPolicy {
             if (each.end > replayStart) {
                 break;
             }
+            if (each.rescanRequested) {
+                each.rescanRequested = false;
+                retainedAfterScan.remove(each);
+            }
             if (!each.isIdle() && each.retainedBytes() < retainedAfterScan.getOrDefault(each, Long.MAX_VALUE)) {
                 totalGain += gainBytes(each);
                 best = best == null || liveRatio(each) < liveRatio(best) ? each : best;
@@ -52,7 +56,7 @@ final class CompactionPolicy {
         return liveRatio(segment) < options.compactionThreshold();
     }
 
-    /** A segment that is still in use after a scan is retried only once its retained bytes have decreased. */
+    /** A segment that is still in use after a scan is retried on request, or once its retained bytes decrease. */
     void onScanned(JournalSegment segment) {
         if (!segment.isIdle()) {
             retainedAfterScan.put(segment, segment.retainedBytes());

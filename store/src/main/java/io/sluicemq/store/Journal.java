@@ -245,6 +245,15 @@ public final class Journal {
         segment.retain(payloadBytes, records);
     }
 
+    /** Reports that the {@link CompactionListener} now knows a retained record that an earlier scan may have left. */
+    public void onMovable(long position) {
+        JournalSegment segment = segments.find(position);
+        if (segment != null && !segment.rescanRequested) {
+            segment.rescanRequested = true;
+            wakeHousekeeper();
+        }
+    }
+
     /** Retains a record that may have been released. Returns false if its segment has no live records left. */
     public boolean tryRetain(long position, long payloadBytes) {
         JournalSegment segment = segments.find(position);

@@ -26,6 +26,9 @@ final class JournalSegment {
     /** The retained bytes after the last copy into this segment. */
     volatile long retainedAfterCopy;
 
+    /** See {@link Journal#onMovable}. Cleared only between scans. */
+    volatile boolean rescanRequested;
+
     JournalSegment(long start, long end) {
         this.start = start;
         this.end = end;

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.admission;
 
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Delivery;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
@@ -45,6 +47,13 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
 
     /** The unacknowledged entries that the request removes when it is applied. */
     protected abstract List<QueueEntry> removedEntries();
+
+    /** A message that is dead-lettered frees nothing yet: it counts against its queue until it reaches its target. */
+    protected static boolean freesCapacity(QueueEntry entry, Delivery.Outcome outcome) {
+        return outcome == Delivery.Outcome.ACCEPTED
+                || (outcome == Delivery.Outcome.REJECTED
+                        && !entry.queue.options().deadLetters(DeadLetterEvent.Reason.REJECTED));
+    }
 
     @Override
     protected final CapacityAccount reserve(Loop here, CapacityAccount.Grant pool) {

@@ -150,6 +150,11 @@ public final class BrokerJournal implements JournalListener {
         return journal.tryRetain(position, lastShare());
     }
 
+    /** See {@link Journal#onMovable}. */
+    public void onMovable(long position) {
+        journal.onMovable(position);
+    }
+
     /** Releases a paged-out or uncommitted record immediately, which is safe because recovery ignores it. */
     public void releasePaged(long position, int share) {
         if (journal.release(position, share, 1)) {

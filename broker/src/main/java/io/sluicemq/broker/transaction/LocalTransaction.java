@@ -187,8 +187,7 @@ public final class LocalTransaction implements Transaction {
             List<QueueEntry> entries = new ArrayList<>();
             for (PendingSettlement settlement : acks) {
                 for (Delivery delivery : settlement.deliveries()) {
-                    if (settlement.outcome() == Delivery.Outcome.ACCEPTED
-                            && delivery.origin() instanceof QueueEntry entry) {
+                    if (delivery.origin() instanceof QueueEntry entry && freesCapacity(entry, settlement.outcome())) {
                         entries.add(entry);
                     }
                 }
@@ -379,6 +378,7 @@ public final class LocalTransaction implements Transaction {
             this.done = new Completion(here.loop) {
                 @Override
                 protected void complete(BrokerError rejection) {
+                    request.all.forEach(publish -> publish.onEnqueued(here.journal()));
                     callback.onSuccess(null);
                 }
             };

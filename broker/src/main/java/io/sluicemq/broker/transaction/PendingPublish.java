@@ -126,6 +126,16 @@ final class PendingPublish implements CommittedMessage {
                 metadata.ttlMillis(), metadata.notBeforeMillis(), route.journaledIds());
     }
 
+    /** Call once the queues have the message. Until then, compaction could not move its records. */
+    void onEnqueued(BrokerJournal journal) {
+        if (message == null && bodyPosition != BrokerJournal.NONE) {
+            journal.onMovable(bodyPosition);
+        }
+        if (pagedLocation != PagedIndex.IN_MEMORY) {
+            journal.onMovable(PagedIndex.position(pagedLocation));
+        }
+    }
+
     void removeTarget(QueueProxy target, BrokerJournal journal) {
         releaseShare(target, journal);
         route = RoutingResult

@@ -62,9 +62,13 @@ class CommitCapacityTest {
     }
 
     private RecordingCallback<Void> commit(List<Delivery> acknowledged, String... texts) {
+        return commit(acknowledged, Outcome.ACCEPTED, texts);
+    }
+
+    private RecordingCallback<Void> commit(List<Delivery> settled, Outcome outcome, String... texts) {
         return worker.asks(reply -> {
             BrokerSession.Transaction transaction = worker.client.beginTransaction();
-            transaction.settle(acknowledged, Outcome.ACCEPTED);
+            transaction.settle(settled, outcome);
             for (String text : texts) {
                 transaction.publish(message("amq.fanout", "", text));
             }
@@ -115,5 +119,12 @@ class CommitCapacityTest {
         assertThat(commit(List.of(first), "c", "d", "e").error()).isInstanceOf(BrokerError.AddressFull.class);
         worker.settles(first, Outcome.ACCEPTED);
         assertDrains("b");
+    }
+
+    @Test
+    void shouldReplaceARejectedMessage() {
+        commit(List.of(worker.gets("q")), Outcome.REJECTED, "c").result();
+        assertThat(account.usedMessages()).isEqualTo(2);
+        assertDrains("b", "c");
     }
 }

@@ -223,4 +223,25 @@ class LargeTransactionTest {
         assertThat(client.depth("a")).isEqualTo(2 * COUNT);
         assertThat(client.lowCalls).isZero();
     }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldCompactSegmentsThatWereScannedBeforeTheCommit(boolean durable) {
+        begin(SETUP);
+        client.declaresDurable("deleted", Map.of());
+        for (int i = 0; i < COUNT; i++) {
+            Message message = durable
+                    ? TestBroker.persistent("amq.fanout", "", i + PADDING)
+                    : TestBroker.message("amq.fanout", "", i + PADDING);
+            client.does(() -> transaction.publish(message));
+            client.publishesConfirmed(TestBroker.persistent("", "deleted", PADDING)).result();
+        }
+        client.<Long>asks(reply -> client.client.deleteQueue("deleted", false, false, reply)).result();
+        checkpointAndCompact();
+        assertThat(broker.log().segmentUsage().getFirst().start()).isZero();
+        commit().result();
+        checkpointAndCompact();
+        assertThat(broker.log().segmentUsage().getFirst().start()).as("the first segment was deleted").isPositive();
+        assertDrains("a", "b", "temporary");
+    }
 }

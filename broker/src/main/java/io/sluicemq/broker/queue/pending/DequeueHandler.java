@@ -169,6 +169,12 @@ public final class DequeueHandler {
 
     /** Dead-letters or drops an entry that is no longer ready. */
     public void deadLetter(QueueEntry entry, DeadLetterEvent.Reason reason, Completion completion) {
+        if (entry.capacityTransferred) {
+            // The queue had no dead-letter address when the commit that rejects the entry was admitted.
+            queue.metrics().onDropped(reason);
+            remove(entry, false, completion);
+            return;
+        }
         markRemoved(entry);
         releaseMemory(entry.message);
         deadLetter(entry.message, reason, entry.position, entry.share, entry.expiresAtMillis, completion);
