@@ -97,6 +97,11 @@ class LinkConfigTest {
         assertRejected(BRIDGE.formatted(keys), expected);
     }
 
+    @Test
+    void shouldRejectANameWithASpace() {
+        assertRejected(BRIDGE.formatted("queues: [q]").replace("name: ", "name: jobs from "), "space in its name");
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {
         "amqp://u:hunter2@b", "u:hunter2@b", "amqp://b?password=hunter2", "tcp://b", "amqp://b:0", "amqp://b/vhost"

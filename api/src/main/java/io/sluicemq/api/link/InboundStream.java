@@ -12,6 +12,9 @@ public interface InboundStream {
     /** Returns the highest number that was durable when the stream was opened; 0 if there is none. */
     long highWaterMark();
 
+    /** Returns whether a full destination rejects messages, instead of only withholding credit. */
+    boolean mayReject();
+
     /**
      * Publishes a message and spends one message of the producer's credit. The caller seals the completion, which fails
      * only if the message was not stored. After a failure all later messages of a named stream fail too.

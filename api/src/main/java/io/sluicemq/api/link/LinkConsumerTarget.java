@@ -7,4 +7,7 @@ public interface LinkConsumerTarget extends ConsumerTarget {
 
     /** A message exceeded {@link LinkConsumerSpec#maxMessageBytes} and was dead-lettered, or else kept and skipped. */
     void onMessageTooLarge(long bytes, boolean deadLettered);
+
+    /** The consumer has begun to skip messages that came from the peer or have reached the hop limit. */
+    default void onExcludedByPath() {}
 }

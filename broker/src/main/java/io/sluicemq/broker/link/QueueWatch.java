@@ -45,12 +45,16 @@ final class QueueWatch implements LinkOperations.Watch, SessionLinkOperations.Re
     @Override
     public void onQueueAdded(QueueProxy proxy) {
         Queue queue = proxy.queue();
-        if (queue.owner() == null
-                && !queue.name().startsWith(TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX)
-                && SubscriptionInfo.of(queue.spec().arguments()).topic() == null
-                && spec.names().test(queue.name())) {
+        if (isLinkable(queue) && spec.names().test(queue.name())) {
             loop.execute(() -> add(proxy));
         }
+    }
+
+    /** Exclusive, temporary and subscription queues belong to local clients. */
+    static boolean isLinkable(Queue queue) {
+        return queue.owner() == null
+                && !queue.name().startsWith(TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX)
+                && SubscriptionInfo.of(queue.spec().arguments()).topic() == null;
     }
 
     private void add(QueueProxy proxy) {

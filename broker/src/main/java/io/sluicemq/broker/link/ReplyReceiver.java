@@ -23,6 +23,11 @@ record ReplyReceiver(LinkSession session) implements InboundStream {
     }
 
     @Override
+    public boolean mayReject() {
+        return false;
+    }
+
+    @Override
     public void publish(Message message, long number, Completion completion, Producer producer) {
         // Additional routing keys would let the peer reach queues that the link does not include.
         if (LinkQueueSpec.replyAddressOf(message) == null

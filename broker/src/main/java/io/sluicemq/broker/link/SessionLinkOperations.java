@@ -76,13 +76,18 @@ public final class SessionLinkOperations implements LinkOperations {
             callback.onFailure(denied);
         } else if (queue == null) {
             callback.onFailure(session.host().noQueue(spec.queue()));
-        } else if (queue.queue().isLockedFor(session)) {
+        } else if (queue.queue().isLockedFor(session) || isPrivate(queue)) {
             callback.onFailure(new BrokerError.Locked(spec.queue(), session.virtualHost()));
         } else if (checkName(spec.link() + spec.peerNode(), callback)) {
             LinkConsumerProxy proxy = new LinkConsumerProxy(this, queue, spec, target);
             resources.add(proxy);
             proxy.open(callback);
         }
+    }
+
+    /** The peer names the queue, and a pattern such as {@code #} matches any name. */
+    private boolean isPrivate(QueueProxy proxy) {
+        return !QueueWatch.isLinkable(proxy.queue()) && LinkQueueSpec.linkOf(proxy.queue().spec()) == null;
     }
 
     LongHashSet skipped(LinkedQueue key) {

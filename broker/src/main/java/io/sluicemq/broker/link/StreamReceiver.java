@@ -12,6 +12,8 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.admission.credit.CreditReservation;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -21,11 +23,13 @@ import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.enqueue.PromisedMessage;
+import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.vhost.StreamMarkRegistry;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 
 /**
  * Stores a link's messages strictly in order, so that one high-water mark describes all of them.
@@ -115,6 +119,18 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
     @Override
     public long highWaterMark() {
         return initialMark;
+    }
+
+    @Override
+    public boolean mayReject() {
+        QueueProxy found = queue == null ? null : host.table().queue(queue);
+        if (found == null) {
+            return false;
+        }
+        AddressLimits limits = found.queue().account().limits();
+        return found.queue().options().rejectsOverflow()
+                || limits.policy() == AddressFullPolicy.FAIL
+                || limits.blockTimeoutNanos() != AddressLimits.NONE;
     }
 
     @Override
@@ -266,6 +282,26 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             return route.targets()[0];
         }
 
+        /** Retrying a message that exceeds an empty queue would block all later messages forever. */
+        private BrokerError permanentIfTooLarge(BrokerError error) {
+            for (QueueProxy each : Objects.requireNonNullElse(route, RoutingResult.EMPTY).targets()) {
+                Queue target = each.queue();
+                QueueOptions options = target.options();
+                boolean exceedsLength = options.rejectsOverflow()
+                        && options.maxBodyBytes() != QueueOptions.NONE
+                        && message.bodyBytes() > options.maxBodyBytes();
+                if (exceedsLength
+                        || (error instanceof BrokerError.AddressFull
+                                && !target.account().canEverFit(message.sizeBytes(), 0))) {
+                    String reason = "a message of " + message.sizeBytes() + " bytes exceeds the size limit of queue '"
+                            + target.name() + "'";
+                    return new BrokerError.InvalidArgument(
+                            BrokerError.Kind.QUEUE, target.name(), host.name(), "message", reason);
+                }
+            }
+            return error;
+        }
+
         void requestPromise() {
             Queue target = target().queue();
             loop.send(target.loop(), () -> {
@@ -333,7 +369,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             } else {
                 stopAfterRefusal(error);
                 admitNext();
-                completion.fail(loop, error);
+                completion.fail(loop, permanentIfTooLarge(error));
             }
             onCompleted();
         }

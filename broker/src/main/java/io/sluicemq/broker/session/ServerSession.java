@@ -154,8 +154,10 @@ public final class ServerSession
         if (!quota.tryAcquire()) {
             return registry.limitReached("channels", spec.user().name(), host.name(), quota.limit(), this);
         }
-        BrokerError refusal = budget.reserve(SessionBudget.CHANNEL_BYTES);
-        if (refusal != null) {
+        if (links != null) {
+            // A refusal would close the connection of all linked queues. The new channel's links are refused instead.
+            budget.adjust(SessionBudget.CHANNEL_BYTES);
+        } else if (budget.reserve(SessionBudget.CHANNEL_BYTES) instanceof BrokerError refusal) {
             quota.release(1);
             return refusal;
         }

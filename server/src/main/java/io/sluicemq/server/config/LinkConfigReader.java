@@ -69,6 +69,10 @@ public final class LinkConfigReader {
             report(LinkConfigKeys.VIRTUAL_HOST, "refers to unknown virtual host '" + virtualHost
                     + "': expected one of virtual-hosts: " + String.join(", ", virtualHosts));
         }
+        if (entry.get(LinkConfigKeys.NAME).contains(" ")) {
+            // The name of a peer's entry is stored as "NAME from NODE".
+            report(LinkConfigKeys.NAME, "has a space in its name: expected a name such as site-b");
+        }
         Duration timeout = entry.get(LinkConfigKeys.IN_DOUBT_TIMEOUT);
         return new LinkConfig(
                 entry.get(LinkConfigKeys.NAME), virtualHost, peer(), policy(), timeout.equals(LinkConfigKeys.NO_TIMEOUT) ? null : timeout);

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue.link;
 
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.link.LinkDelivery;
 import io.sluicemq.base.Loop;
@@ -12,6 +13,7 @@ import java.util.Objects;
 final class ForwardedDelivery implements LinkDelivery {
 
     final QueueEntry entry;
+    final List<DeadLetterEvent> deaths;
 
     /** Whether the connection may have sent it. Accessed only on the queue's loop. */
     boolean sent;
@@ -35,6 +37,7 @@ final class ForwardedDelivery implements LinkDelivery {
         this.deliveryCount = entry.deliveryCount;
         this.windowBytes = entry.windowBytes();
         this.message = entry.message;
+        this.deaths = message.deaths();
     }
 
     @Override

@@ -26,6 +26,7 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     private final LinkConsumerSpec spec;
     private final List<String> newPath;
     private final LongHashSet skipped;
+    private final Runnable onExcluded;
 
     /** The nodes that the link's demand came through; empty if it has none. */
     List<String> via;
@@ -33,11 +34,12 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     /** Whether a message was excluded for its path since the last scan began. */
     boolean excludedByPath;
 
-    ForwardingRule(QueueLinks links, LinkConsumerSpec spec, String node, LongHashSet skipped) {
+    ForwardingRule(QueueLinks links, LinkConsumerSpec spec, String node, LongHashSet skipped, Runnable onExcluded) {
         this.links = links;
         this.spec = spec;
         this.newPath = List.of(node);
         this.skipped = skipped;
+        this.onExcluded = onExcluded;
         this.via = spec.via();
     }
 
@@ -49,7 +51,10 @@ final class ForwardingRule implements Predicate<QueueEntry> {
         if (allowsPath(entry.message) || spec.mayReturn() && !via.isEmpty() && isStranded(entry)) {
             return true;
         }
-        excludedByPath = true;
+        if (!excludedByPath) {
+            excludedByPath = true;
+            onExcluded.run();
+        }
         return false;
     }
 

@@ -70,7 +70,8 @@ public final class LinkConsumer {
         this.spec = spec;
         this.client = client;
         this.loop = links.queue.loop();
-        this.rule = new ForwardingRule(links, spec, client.node, client.skipped);
+        this.rule = new ForwardingRule(
+                links, spec, client.node, client.skipped, () -> loop.send(client.loop, client.target::onExcludedByPath));
         this.consumer = new QueueLoopTarget(this::onDispatched, this::revoke)
                 .newConsumer(links.queue, "link " + spec.link(), spec.filter(), client.connection);
         consumer.linkRule = rule;
@@ -125,7 +126,8 @@ public final class LinkConsumer {
             return;
         }
         if (bytes > spec.maxMessageBytes()) {
-            withhold(entry, () -> rejectTooLarge(entry, bytes));
+            List<DeadLetterEvent> deaths = entry.message.deaths();
+            withhold(entry, () -> rejectTooLarge(entry, bytes, deaths));
             return;
         }
         long number = spec.numbered() && entry.isJournaled() ? stream.number(entry) : 0;
@@ -152,8 +154,8 @@ public final class LinkConsumer {
         });
     }
 
-    private void rejectTooLarge(QueueEntry entry, long bytes) {
-        Outcome outcome = refused(entry);
+    private void rejectTooLarge(QueueEntry entry, long bytes, List<DeadLetterEvent> deaths) {
+        Outcome outcome = refused(entry, deaths);
         entry.releaseMessage();
         entry.settle(outcome);
         if (!closed) {
@@ -203,7 +205,7 @@ public final class LinkConsumer {
             if (outcome != Outcome.ACCEPTED) {
                 stream.flush();
             }
-            delivery.entry.settle(queueOutcome(delivery.entry, outcome), completion);
+            delivery.entry.settle(queueOutcome(delivery, outcome), completion);
         } else if (completion != null) {
             completion.succeed(loop);
         }
@@ -222,18 +224,22 @@ public final class LinkConsumer {
         return true;
     }
 
-    private Outcome queueOutcome(QueueEntry entry, Outcome outcome) {
+    private Outcome queueOutcome(ForwardedDelivery delivery, Outcome outcome) {
+        QueueEntry entry = delivery.entry;
         entry.redelivered |= outcome == Outcome.REQUEUED;
         return switch (outcome) {
             case ACCEPTED -> Outcome.ACCEPTED;
             case RELEASED, RETURNED, REQUEUED -> Outcome.RELEASED;
-            case REJECTED, UNDELIVERABLE -> refused(entry);
+            case REJECTED, UNDELIVERABLE -> refused(entry, delivery.deaths);
             case RELEASED_ELSEWHERE, RETURNED_ELSEWHERE, REQUEUED_ELSEWHERE -> skip(entry);
         };
     }
 
-    private Outcome refused(QueueEntry entry) {
-        return links.queue.options().deadLetters(DeadLetterEvent.Reason.REJECTED) ? Outcome.REJECTED : skip(entry);
+    /** A message that dead-lettering has already led back to this queue is skipped, or it would circulate forever. */
+    private Outcome refused(QueueEntry entry, List<DeadLetterEvent> deaths) {
+        DeadLetterEvent.Reason reason = DeadLetterEvent.Reason.REJECTED;
+        boolean cycle = deaths.stream().anyMatch(each -> each.reason() == reason && each.queue().equals(spec.queue()));
+        return !cycle && links.queue.options().deadLetters(reason) ? Outcome.REJECTED : skip(entry);
     }
 
     private Outcome skip(QueueEntry entry) {

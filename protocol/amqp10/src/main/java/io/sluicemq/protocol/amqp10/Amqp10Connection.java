@@ -502,6 +502,15 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         return true;
     }
 
+    /** Lets another broker's link exist until it is refused, because ending its session would stop unrelated queues. */
+    boolean tryOverdrawLinkBytes(int bytes) {
+        if (initiator == null || linkBytes + bytes > MAX_LINK_BYTES) {
+            return false;
+        }
+        addLinkBytes(bytes);
+        return true;
+    }
+
     /** Accounts for state that outlives a link, without checking the limit. */
     void addLinkBytes(int bytes) {
         client.connectionMemory().adjust(bytes);

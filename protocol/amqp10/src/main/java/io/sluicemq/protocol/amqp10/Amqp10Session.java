@@ -42,6 +42,9 @@ import org.apache.qpid.protonj2.types.transport.Transfer;
 @LoopOwned
 final class Amqp10Session {
 
+    private static final String NO_LINK_MEMORY =
+            "the connection has too many links, or limits.connection-memory is reached";
+
     private enum Phase {
         OPEN,
         END_SENT,
@@ -262,9 +265,9 @@ final class Amqp10Session {
             throw Amqp10Exception.session(
                     AmqpError.RESOURCE_LIMIT_EXCEEDED, "no free link handle within the client's handle-max");
         }
-        if (!connection.tryReserveLinkBytes(LINK_BYTES + size)) {
-            throw Amqp10Exception.session(AmqpError.RESOURCE_LIMIT_EXCEEDED,
-                    "the connection has too many links, or limits.connection-memory is reached");
+        boolean fits = connection.tryReserveLinkBytes(LINK_BYTES + size);
+        if (!fits && !connection.tryOverdrawLinkBytes(LINK_BYTES + size)) {
+            throw Amqp10Exception.session(AmqpError.RESOURCE_LIMIT_EXCEEDED, NO_LINK_MEMORY);
         }
         handles.set(handle);
         Amqp10Link link;
@@ -282,7 +285,11 @@ final class Amqp10Session {
         link.setMemoryBytes(LINK_BYTES + size);
         links.put(attach.getHandle(), link);
         unreleasedLinks++;
-        link.openAfter(connection.linkNames().put(link.name(), fromPeer, link));
+        if (fits) {
+            link.openAfter(connection.linkNames().put(link.name(), fromPeer, link));
+        } else {
+            link.close(new ErrorCondition(AmqpError.RESOURCE_LIMIT_EXCEEDED, NO_LINK_MEMORY));
+        }
     }
 
     private void detach(Detach detach) throws Amqp10Exception {

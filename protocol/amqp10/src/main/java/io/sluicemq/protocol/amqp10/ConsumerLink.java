@@ -452,7 +452,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
         }
     }
 
-    private void sendIfPossible() {
+    final void sendIfPossible() {
         if (waitsForOutput || waitsForWindow || !attached() || !canBegin()) {
             return;
         }
@@ -469,6 +469,11 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
 
     private boolean canBegin() {
         return current.isInProgress() || hasCredit() && !(pending.isEmpty() && resuming.isEmpty());
+    }
+
+    /** Returns false to postpone the delivery until the next {@link #sendIfPossible}. */
+    boolean tryBegin(Delivery delivery) {
+        return true;
     }
 
     boolean hasCredit() {
@@ -495,8 +500,10 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
             } else if (resuming.isEmpty()) {
                 if (maxMessageBytes != 0 && isTooLarge(pending.peek())) {
                     skipOversized(pending.poll());
-                } else {
+                } else if (tryBegin(pending.peek())) {
                     slice += sendFrame();
+                } else {
+                    return false;
                 }
             } else if (resuming.nextHasOutcome()) {
                 sendOutcome();

@@ -14,7 +14,7 @@ import java.util.List;
 final class LargeTransferTracker {
 
     /** Larger messages must reserve memory before they are fully received. */
-    private static final int LARGE_BYTES = 1 << 20;
+    static final int LARGE_BYTES = 1 << 20;
 
     /** Above this total, every incomplete message needs a reservation, and reading pauses while one waits. */
     static final int MAX_WAITING_BYTES = 4 << 20;

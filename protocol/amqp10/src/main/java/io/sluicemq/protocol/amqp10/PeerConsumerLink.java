@@ -15,9 +15,16 @@ import org.apache.qpid.protonj2.types.transport.Flow;
 @LoopOwned
 final class PeerConsumerLink extends ConsumerLink implements PeerSender {
 
+    /** Credit counts messages, so credit that was granted for small ones could fill the peer's memory with large ones. */
+    private static final long MAX_UNSETTLED_BYTES = 4 << 20;
+
     private final Attach remote;
     private PeerSender.Handler handler;
     private String queue = "";
+    private long unsettledBytes;
+
+    /** The gate that this link holds or waits for, or null. */
+    private PeerTransferGate gate;
 
     /** @param handler null if the peer initiates the link */
     PeerConsumerLink(Amqp10Session session, Attach remote, int handle, PeerSender.Handler handler) {
@@ -78,6 +85,30 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
     }
 
     @Override
+    boolean tryBegin(Delivery delivery) {
+        if (handler.sendsAllDispatched()) {
+            if (unsettledBytes >= MAX_UNSETTLED_BYTES) {
+                return false;
+            }
+            if (delivery.windowBytes() > connection().peerFrameMax()) {
+                gate = connection().initiator().transferGate(delivery.windowBytes());
+                if (!gate.tryAcquire(this)) {
+                    return false;
+                }
+            }
+        }
+        unsettledBytes += presettles(delivery) ? 0 : delivery.windowBytes();
+        return true;
+    }
+
+    private void releaseGate() {
+        if (gate != null) {
+            gate.release(this);
+            gate = null;
+        }
+    }
+
+    @Override
     void requeueSurplus() {
         if (!handler.sendsAllDispatched()) {
             super.requeueSurplus();
@@ -112,6 +143,7 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
 
     @Override
     void onSent(Delivery delivery, boolean settled) {
+        releaseGate();
         if (settled) {
             handler.onOutcome(delivery, Accepted.getInstance());
         }
@@ -129,6 +161,10 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
             return;
         }
         handler.onOutcome(sent.delivery(), terminal ? state : null);
+        if (unsettledBytes >= MAX_UNSETTLED_BYTES) {
+            connection().loop().execute(this::sendIfPossible); // the session is iterating over its deliveries
+        }
+        unsettledBytes -= sent.delivery().windowBytes();
     }
 
     @Override
@@ -139,6 +175,7 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
             }
         });
         requeueUnsent();
+        releaseGate();
         if (handler != null) {
             handler.onEnded(endError());
         }

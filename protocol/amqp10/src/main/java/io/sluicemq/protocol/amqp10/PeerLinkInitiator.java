@@ -42,6 +42,8 @@ final class PeerLinkInitiator implements PeerConnection {
     private final List<Amqp10Session> sessions = new ArrayList<>();
     private final ArrayDeque<Request> unsent = new ArrayDeque<>();
     private final Map<String, Request> sent = new LinkedHashMap<>();
+    private final PeerTransferGate mediumTransfers = new PeerTransferGate();
+    private final PeerTransferGate largeTransfers = new PeerTransferGate();
     private int beginningChannel = NONE;
     private String closeReason;
     private boolean refused;
@@ -64,6 +66,11 @@ final class PeerLinkInitiator implements PeerConnection {
         } else {
             link.onEnded(null);
         }
+    }
+
+    @Override
+    public int maxFrameBytes() {
+        return connection.peerFrameMax();
     }
 
     private void sendRequests() {
@@ -121,6 +128,11 @@ final class PeerLinkInitiator implements PeerConnection {
     }
 
     // ---- links
+
+    /** Messages that need no memory reservation on the peer never wait for those that do. */
+    PeerTransferGate transferGate(int messageBytes) {
+        return messageBytes > LargeTransferTracker.LARGE_BYTES ? largeTransfers : mediumTransfers;
+    }
 
     /** Returns the request that the attach responds to, or null if the peer initiates the link. */
     Request requestFor(Amqp10Session session, Attach attach) {

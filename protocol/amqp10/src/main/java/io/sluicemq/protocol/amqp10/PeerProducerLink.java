@@ -59,8 +59,9 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
     public void start(Attach response, PublishDestination destination) {
         address = Objects.requireNonNullElse(destination.routingKey(), destination.exchange());
         attach(response);
-        if (attached() && destination.routingKey() != null) {
-            credit().open(destination);
+        if (attached()) {
+            // Without a reservation, even an empty one, the link would stop whenever an alarm blocks any other link.
+            credit().open(destination.routingKey() == null ? PublishDestination.queue("") : destination);
         }
         sendFlow();
     }

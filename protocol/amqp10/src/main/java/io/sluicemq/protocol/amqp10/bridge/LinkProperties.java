@@ -38,6 +38,9 @@ record LinkProperties(Map<Symbol, Object> map) {
     /** Receiver's flow: the stream's high-water mark when the link was attached. */
     static final Symbol MARK = key("mark");
 
+    /** Receiver's flow: a full queue rejects messages despite their credit, so pre-settled ones would be lost. */
+    static final Symbol MAY_REJECT = key("may-reject");
+
     /** Receiver's flow: the state in which it withholds credit. */
     static final Symbol STATE = key("state");
 
@@ -110,7 +113,12 @@ record LinkProperties(Map<Symbol, Object> map) {
         return number;
     }
 
-    /** Limits reasons so that they fit into a frame. */
+    /** Returns whether a text of variable length leaves room for the rest of a frame. */
+    static boolean fits(String text, int frameBytes) {
+        return text.getBytes(StandardCharsets.UTF_8).length <= frameBytes / 3;
+    }
+
+    /** Limits the number and the length of reasons. */
     static List<String> printable(List<String> reasons) {
         return reasons.stream().limit(MAX_REASONS).map(LinkProperties::printable).toList();
     }

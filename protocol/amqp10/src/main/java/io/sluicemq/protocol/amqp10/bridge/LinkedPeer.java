@@ -290,6 +290,9 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
                     ? "'forward: on-demand' needs a SluiceMQ peer; set 'forward: always'"
                     : null;
         }
+        if (names.hasForeignAddress()) {
+            return "'remote-address' must name a queue on a SluiceMQ peer; use 'topics' to reach an exchange";
+        }
         try {
             node = open.name(LinkProperties.NODE);
             maxMessageBytes = open.number(LinkProperties.MAX_MESSAGE_BYTES, 0, Long.MAX_VALUE);

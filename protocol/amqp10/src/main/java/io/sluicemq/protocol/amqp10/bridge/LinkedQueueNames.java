@@ -57,6 +57,11 @@ final class LinkedQueueNames implements Predicate<String> {
         return dialect.address(entry.addressTemplate(), queue);
     }
 
+    /** Returns whether the address template is a path, such as that of an exchange, and not a queue's name. */
+    boolean hasForeignAddress() {
+        return queueTemplate().startsWith("/") || queueTemplate().contains("://");
+    }
+
     /** Two SluiceMQ brokers address each other's queues by name. */
     private String queueTemplate() {
         return withoutPrefix(Objects.requireNonNullElse(entry.addressTemplate(), LinkEntry.PLACEHOLDER), "/queues/");

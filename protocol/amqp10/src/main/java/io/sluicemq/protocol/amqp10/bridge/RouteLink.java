@@ -164,7 +164,7 @@ abstract class RouteLink {
                 Modified.DESCRIPTOR_SYMBOL);
         SenderSettleMode mode = switch (peer.entry().policy().dispatchType()) {
             case ALWAYS_SYNC -> SenderSettleMode.UNSETTLED;
-            case ALWAYS_ASYNC -> SenderSettleMode.SETTLED;
+            case ALWAYS_ASYNC -> peer.isForeign() ? SenderSettleMode.SETTLED : SenderSettleMode.MIXED;
             case AUTO -> SenderSettleMode.MIXED;
         };
         return new Attach()

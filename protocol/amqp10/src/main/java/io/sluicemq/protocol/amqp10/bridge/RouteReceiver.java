@@ -126,6 +126,9 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     private Attach attachRequest() {
         Attach attach = newAttach(Role.RECEIVER);
         selector = anyOfSelectors();
+        if (selector != null && !LinkProperties.fits(selector, peer.connection().maxFrameBytes())) {
+            selector = null;
+        }
         if (!peer.isForeign()) {
             return attach.setProperties(new LinkProperties()
                     .put(LinkProperties.SELECTOR, selector)
@@ -308,6 +311,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         }
         LinkProperties properties = new LinkProperties()
                 .put(LinkProperties.MARK, stream.highWaterMark())
+                .put(LinkProperties.MAY_REJECT, stream.mayReject() ? true : null)
                 .putList(LinkProperties.VIA, via);
         reporter.write(properties);
         if (interestPart != null) {

@@ -79,10 +79,12 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
     private boolean drained;
     private boolean finished;
     private boolean nothingInDoubt;
+    private boolean peerMayReject;
     private long mark = NO_MARK;
     private List<String> via = List.of();
     private LinkState remoteState;
     private List<String> remoteReasons = List.of();
+    private List<String> flowingReasons = List.of();
     private long dispatched;
     private long settled;
     private long tags;
@@ -217,6 +219,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
             fail(new ErrorCondition(AmqpError.INVALID_FIELD, "invalid flow frame: " + e.getMessage()));
             return;
         }
+        peerMayReject = properties.flag(LinkProperties.MAY_REJECT);
         remoteReasons = remoteState == null ? List.of() : peer.attribute(properties.list(LinkProperties.REASONS));
         List<String> demand = properties.list(LinkProperties.VIA);
         if (!demand.equals(via)) {
@@ -250,7 +253,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
         } else if (peer.isForeign() && credit() == 0 && unsettled() == 0) {
             route.setState(LinkState.NO_ROOM, List.of("the peer grants no credit"));
         } else {
-            route.setState(LinkState.FLOWING, List.of());
+            route.setState(LinkState.FLOWING, flowingReasons);
         }
     }
 
@@ -274,6 +277,9 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
 
     @Override
     public boolean presettles(Delivery delivery) {
+        if (peerMayReject) {
+            return false;
+        }
         return switch (peer.entry().policy().dispatchType()) {
             case ALWAYS_SYNC -> false;
             case ALWAYS_ASYNC -> true;
@@ -348,6 +354,16 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
     public void onMessageTooLarge(long bytes, boolean deadLettered) {
         route.onMessageRefused("a message of " + bytes + " bytes exceeds the peer's size limit of " + maxMessageBytes()
                 + " bytes and " + (deadLettered ? "was dead-lettered" : "stays in the queue"));
+    }
+
+    @Override
+    public void onExcludedByPath() {
+        // A link on demand takes such messages as soon as no local consumer does.
+        if (purpose == Purpose.PUSH && flowingReasons.isEmpty()) {
+            flowingReasons = List.of("skips messages that came from the peer or have reached max-hops ("
+                    + peer.entry().policy().maxHops() + "); they stay in the queue");
+            schedule();
+        }
     }
 
     // ---- shutdown

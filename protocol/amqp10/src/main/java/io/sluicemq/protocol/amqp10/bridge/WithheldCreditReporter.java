@@ -83,7 +83,11 @@ final class WithheldCreditReporter {
 
     void write(LinkProperties flow) {
         if (reported != LinkState.FLOWING) {
-            flow.put(LinkProperties.STATE, reported).putList(LinkProperties.REASONS, reasons);
+            List<String> sent = reasons;
+            while (!LinkProperties.fits(String.join(",", sent), peer.connection().maxFrameBytes())) {
+                sent = sent.subList(0, sent.size() - 1);
+            }
+            flow.put(LinkProperties.STATE, reported).putList(LinkProperties.REASONS, sent);
         }
     }
 

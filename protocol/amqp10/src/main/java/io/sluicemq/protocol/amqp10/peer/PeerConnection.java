@@ -16,6 +16,9 @@ public interface PeerConnection {
     /** Initiates a link. The connection chooses its session and handle. */
     void attach(Attach request, PeerLink.Handler handler);
 
+    /** Returns the size limit of an outgoing frame. A larger attach or flow frame closes the connection. */
+    int maxFrameBytes();
+
     /** Closes the connection; {@code error} is null for an orderly close. */
     void close(ErrorCondition error);
 

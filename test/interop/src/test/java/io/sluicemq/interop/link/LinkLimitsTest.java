@@ -1,0 +1,184 @@
+package io.sluicemq.interop.link;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import ch.qos.logback.classic.Level;
+import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.link.LinkState;
+import io.sluicemq.testkit.LogCapture;
+import jakarta.jms.MessageConsumer;
+import jakarta.jms.Session;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A limit that one message or queue reaches loses nothing and leaves the other messages and queues flowing. */
+class LinkLimitsTest extends LinkedBrokers {
+
+    private static final String STATIC = "queues: [q, other], forward: always";
+
+    private static void publishBytes(Node node, String queue, int count, int bytes) throws Exception {
+        for (int i = 0; i < count; i++) {
+            node.channel.basicPublish("", queue, MessageProperties.PERSISTENT_BASIC, new byte[bytes]);
+        }
+        node.channel.waitForConfirmsOrDie(30_000);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"block", "fail"})
+    void shouldSkipAMessageThatExceedsTheWholeQueue(String policy) throws Exception {
+        Node b = start("b", "address-settings: [{match: q, max-size-bytes: 64KiB, address-full-policy: " + policy + "}]");
+        Node a = start("a", entry("bridges", b.declare("q").port(), STATIC));
+        publishBytes(a, "q", 1, 100_000);
+        a.publish("q", 0, 20);
+
+        b.consume("q", 10, true).awaitInOrder(20);
+        a.awaitReady("q", 1);
+    }
+
+    @Test
+    void shouldNotDeadLetterARefusedMessageInACycle() throws Exception {
+        Node b = start("b", "limits: {max-message-size: 1KiB}");
+        Node a = start("a", entry("bridges", b.port(), "queues: ['#'], forward: always"));
+        a.channel.queueDeclare("q", true, false, false, Map.of("x-dead-letter-exchange", ""));
+        publishBytes(a, "q", 1, 2000);
+
+        a.awaitLink("q", LinkState.REFUSED, "stays in the queue");
+        a.awaitReady("q", 1);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldNotPresettleForAQueueThatRejectsOverflow(boolean byPolicy) throws Exception {
+        Node b = start("b", byPolicy ? "address-settings: [{match: q, max-size-messages: 10, address-full-policy: fail}]" : "");
+        b.channel.queueDeclare(
+                "q", true, false, false, byPolicy ? null : Map.of("x-max-length", 10, "x-overflow", "reject-publish"));
+        Node a = start("a", entry("bridges", b.port(), STATIC + ", remote-dispatch-type: always-async"));
+        a.publish("q", 0, 30);
+
+        a.awaitLink("q", LinkState.REFUSED);
+        b.consume("q", 10, true).awaitInOrder(30);
+    }
+
+    @Test
+    void shouldForwardLargeMessagesOfSeveralQueuesWithLittleMemory() throws Exception {
+        LogCapture log = closing(new LogCapture());
+        List<String> queues = List.of("q1", "q2", "q3", "q4");
+        Node b = start("b", "limits: {message-memory: 16MiB}");
+        Node a = start("a", "");
+        for (String queue : queues) {
+            b.declare(queue);
+            publishBytes(a.declare(queue), queue, 2, 6 << 20);
+        }
+
+        a.reload(entry("bridges", b.port(), "queues: ['#'], forward: always"));
+
+        queues.forEach(queue -> b.awaitReady(queue, 2));
+        assertThat(log.messages(Level.WARN)).noneMatch(line -> line.contains("Link refused"));
+    }
+
+    @Test
+    void shouldKeepOtherQueuesFlowingWhenOneFillsUpWithLargeMessages() throws Exception {
+        Node b = start("b", """
+                limits: {message-memory: 16MiB}
+                address-settings: [{match: q, max-size-bytes: 3MiB, address-full-policy: block}]
+                """).declare("q", "other");
+        Node a = start("a", "").declare("q");
+        a.publish("q", 0, 50);
+        publishBytes(a, "q", 16, 2 << 20);
+        a.reload(entry("bridges", b.port(), STATIC));
+        a.awaitLink("q", LinkState.NO_ROOM);
+
+        a.publish("other", 0, 3000);
+        b.consume("other", 100, true).awaitInOrder(3000);
+    }
+
+    @Test
+    void shouldForwardOtherQueuesAndTopicsWhileAMemoryAlarmBlocksOneQueue() throws Exception {
+        Node b = start("b", """
+                limits: {message-memory: 32MiB}
+                address-settings: [{match: q, max-size-bytes: 1GiB, address-full-policy: block}]
+                """).declare("q", "other", "subscription");
+        b.channel.queueBind("subscription", "amq.topic", "t");
+        Node a = start("a", entry("bridges", b.port(), STATIC + ", topics: [t], prefetch-size: 10"));
+        for (int i = 0; i < 400; i++) {
+            a.channel.basicPublish("", "q", null, new byte[100_000]);
+        }
+        a.awaitLink("q", LinkState.NO_ROOM, "memory");
+
+        a.publish("other", 0, 50);
+        for (int i = 0; i < 50; i++) {
+            a.channel.basicPublish("amq.topic", "t", null, Node.body(i));
+        }
+
+        b.consume("other", 10, true).awaitInOrder(50);
+        b.consume("subscription", 10, true).awaitInOrder(50);
+    }
+
+    @Test
+    void shouldRefuseOnlyTheLinksAboveTheConnectionMemory() throws Exception {
+        Node b = start("b", "limits: {connection-memory: 1MiB}").declare("q");
+        Node a = start("a", entry("bridges", b.port(), "queues: [q, '#'], forward: always").replace("200ms", "5s"));
+        a.awaitLink("q", LinkState.FLOWING);
+        long connectedMillis = a.status().sinceMillis();
+        for (int i = 0; i < 1100; i++) {
+            a.channel.queueDeclareNoWait("q" + i, false, false, false, null);
+        }
+        eventually(() -> assertThat(a.status().links())
+                .hasSize(1101)
+                .noneMatch(link -> link.state() == LinkState.CONNECTING)
+                .anyMatch(link -> link.reasons().toString().contains("connection-memory")));
+
+        a.publish("q", 0, 20);
+
+        b.awaitReady("q", 20);
+        assertThat(a.status().sinceMillis()).isEqualTo(connectedMillis);
+    }
+
+    @Test
+    void shouldExplainThatAStaticBridgeSkipsMessagesAtTheHopLimit() throws Exception {
+        Node b = start("b", entry("bridges", start("c", "").port(), STATIC));
+
+        start("a", entry("bridges", b.port(), STATIC)).publish("q", 0, 1);
+
+        b.awaitLink("q", LinkState.FLOWING, "max-hops (1)");
+    }
+
+    @Test
+    void shouldNotLetAPeerReadASubscriptionQueue() throws Exception {
+        Node b = start("b", "");
+        Node a = start("a", entry("bridges", b.port(), "queues: ['#']"));
+        a.channel.queueDeclare("q", true, false, false, Map.of(QueueSpec.SUBSCRIPTION_TOPIC, "t"));
+        a.publish("q", 0, 1);
+
+        b.declare("q").consume("q", 10, true);
+
+        b.awaitLink("q", LinkState.REFUSED);
+        a.awaitReady("q", 1);
+    }
+
+    @Test
+    void shouldStopAtADiskAlarm() throws Exception {
+        Node b = start("b", "storage: {disk-free-limit: 900000GiB}").declare("q");
+        Node a = start("a", entry("bridges", b.port(), STATIC));
+        a.publish("q", 0, 100);
+
+        a.awaitLink("q", LinkState.NO_ROOM, "disk");
+        assertThat(b.channel.messageCount("q")).isLessThan(10);
+    }
+
+    @Test
+    void shouldKeepTheConnectionWhenASelectorExceedsThePeersFrameSize() throws Exception {
+        Node a = start("a", "amqp10: {frame-max: 4KiB}").declare("q");
+        Node b = start("b", entry("federations", a.port(), "queues: [q]"));
+        Session session = b.jms();
+        MessageConsumer consumer = session.createConsumer(
+                session.createQueue("q"), "kind IS NULL OR kind = '" + "x".repeat(5000) + "'");
+        a.publish("q", 0, 1);
+
+        eventually(() -> assertThat(consumer.receiveNoWait()).isNotNull());
+    }
+}
