@@ -315,7 +315,8 @@ public final class YamlConfigReader {
         return isAlias ? "; a value that begins with * must be quoted" : "";
     }
 
+    /** Omits the name of an undefined alias, which may be an unquoted password. */
     private static String oneLine(String text) {
-        return text == null ? "unexpected end of input" : text.replaceAll("\\s+", " ").strip();
+        return text == null ? "unexpected end of input" : text.replaceAll("\\s+", " ").replaceFirst("(undefined alias) .*", "$1").strip();
     }
 }

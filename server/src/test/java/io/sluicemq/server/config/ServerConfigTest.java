@@ -472,7 +472,7 @@ class ServerConfigTest {
                         "2:1: invalid YAML: found character '\\t(TAB)' that cannot start any token"
                                 + ". (Do not use \\t(TAB) for indentation)"),
                 wrong("io-threads: *x",
-                        "1:13: invalid YAML: found undefined alias x; a value that begins with * must be quoted"),
+                        "1:13: invalid YAML: found undefined alias; a value that begins with * must be quoted"),
                 wrong("io-threads: 1\n---\nio-threads: 2", "2:1: invalid YAML: but found another document"));
     }
 
