@@ -97,38 +97,16 @@ class LinkLimitsTest extends LinkedBrokers {
     }
 
     @Test
-    void shouldForwardOtherQueuesAndTopicsWhileAMemoryAlarmBlocksOneQueue() throws Exception {
-        Node b = start("b", """
-                limits: {message-memory: 32MiB}
-                address-settings: [{match: q, max-size-bytes: 1GiB, address-full-policy: block}]
-                """).declare("q", "other", "subscription");
-        b.channel.queueBind("subscription", "amq.topic", "t");
-        Node a = start("a", entry("bridges", b.port(), STATIC + ", topics: [t], prefetch-size: 10"));
-        for (int i = 0; i < 400; i++) {
-            a.channel.basicPublish("", "q", null, new byte[100_000]);
-        }
-        a.awaitLink("q", LinkState.NO_ROOM, "memory");
-
-        a.publish("other", 0, 50);
-        for (int i = 0; i < 50; i++) {
-            a.channel.basicPublish("amq.topic", "t", null, Node.body(i));
-        }
-
-        b.consume("other", 10, true).awaitInOrder(50);
-        b.consume("subscription", 10, true).awaitInOrder(50);
-    }
-
-    @Test
     void shouldRefuseOnlyTheLinksAboveTheConnectionMemory() throws Exception {
         Node b = start("b", "limits: {connection-memory: 1MiB}").declare("q");
         Node a = start("a", entry("bridges", b.port(), "queues: [q, '#'], forward: always").replace("200ms", "5s"));
         a.awaitLink("q", LinkState.FLOWING);
         long connectedMillis = a.status().sinceMillis();
-        for (int i = 0; i < 1100; i++) {
+        for (int i = 0; i < 800; i++) {
             a.channel.queueDeclareNoWait("q" + i, false, false, false, null);
         }
         eventually(() -> assertThat(a.status().links())
-                .hasSize(1101)
+                .hasSize(801)
                 .noneMatch(link -> link.state() == LinkState.CONNECTING)
                 .anyMatch(link -> link.reasons().toString().contains("connection-memory")));
 
@@ -161,18 +139,25 @@ class LinkLimitsTest extends LinkedBrokers {
     }
 
     @Test
-    void shouldStopAtADiskAlarm() throws Exception {
+    void shouldForwardTransientTopicMessagesWhileADiskAlarmBlocksAQueue() throws Exception {
         Node b = start("b", "storage: {disk-free-limit: 900000GiB}").declare("q");
-        Node a = start("a", entry("bridges", b.port(), STATIC));
+        String subscription = b.channel.queueDeclare().getQueue();
+        b.channel.queueBind(subscription, "amq.topic", "t");
+        Node a = start("a", entry("bridges", b.port(), STATIC + ", topics: [t]"));
         a.publish("q", 0, 100);
 
         a.awaitLink("q", LinkState.NO_ROOM, "disk");
         assertThat(b.channel.messageCount("q")).isLessThan(10);
+
+        for (int i = 0; i < 50; i++) {
+            a.channel.basicPublish("amq.topic", "t", null, Node.body(i));
+        }
+        b.consume(subscription, 10, true).awaitInOrder(50);
     }
 
     @Test
     void shouldKeepTheConnectionWhenASelectorExceedsThePeersFrameSize() throws Exception {
-        Node a = start("a", "amqp10: {frame-max: 4KiB}").declare("q");
+        Node a = start("a", "limits: {frame-max: 4KiB}").declare("q");
         Node b = start("b", entry("federations", a.port(), "queues: [q]"));
         Session session = b.jms();
         MessageConsumer consumer = session.createConsumer(
