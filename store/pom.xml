@@ -13,6 +13,7 @@
   <properties>
     <!-- The recovery campaigns need the optimizing compiler. -->
     <test.jit>${test.jit.optimizing}</test.jit>
+    <integration.forks>2</integration.forks>
   </properties>
   <dependencies>
     <dependency>

@@ -13,6 +13,7 @@
   <properties>
     <!-- Password hashing and TLS need the optimizing compiler. -->
     <test.jit>${test.jit.optimizing}</test.jit>
+    <integration.forks>2</integration.forks>
     <qpid-client.version>6.4.0</qpid-client.version>
     <geronimo-jms.version>1.1.1</geronimo-jms.version>
     <!-- Tests run against this broker instead of an embedded one, if set. -->
