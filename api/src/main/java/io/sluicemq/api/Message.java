@@ -37,7 +37,7 @@ public sealed class Message {
 
     /** Null only in a {@link #placeholder}. */
     private final @Nullable MessageFormat format;
-    
+
     private final String exchange;
     private final String routingKey;
     private final List<String> extraKeys;

@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  * @param monitor whether the user has an admin role, and may therefore learn about other users' consumers
  */
 public record UserAccess(
-        Map<String, VirtualHostPermissions> byVirtualHost, @Nullable VirtualHostPermissions fallback, boolean link, boolean monitor) {
+        Map<String, VirtualHostPermissions> byVirtualHost, @Nullable VirtualHostPermissions fallback, boolean link,
+        boolean monitor) {
 
     public static final UserAccess ALL = new UserAccess(Map.of(), VirtualHostPermissions.ALL);
 

@@ -28,10 +28,12 @@ final class BackupCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Option(names = "--data", paramLabel = "DIR", defaultValue = "data", description = "Data directory (default: data).")
+    @Option(names = "--data", paramLabel = "DIR", defaultValue = "data",
+            description = "Data directory (default: data).")
     private Path data;
 
-    @Option(names = "--users-file", paramLabel = "FILE", description = "Users file, if it is outside the data directory.")
+    @Option(names = "--users-file", paramLabel = "FILE",
+            description = "Users file, if it is outside the data directory.")
     private Path usersFile;
 
     @Parameters(paramLabel = "TARGET", description = "New or empty directory.")

@@ -98,10 +98,9 @@ final class JournalCommand implements Runnable {
             @Parameters(paramLabel = "DIR", description = "Data directory.") Path dir,
             @Option(names = "--dry-run", description = "List the losses without changing anything.") boolean dryRun,
             @Option(
-                            names = "--vhost",
-                            paramLabel = "NAME",
-                            description = "Virtual host for lost+found queues (default: the only one in use, or /).")
-                    String virtualHost) {
+                    names = "--vhost",
+                    paramLabel = "NAME",
+                    description = "Virtual host for lost+found queues (default: the only one in use, or /).") String virtualHost) {
         return DataDirectoryRepair.run(
                 dir, dryRun, virtualHost, spec.commandLine().getOut(), spec.commandLine().getErr());
     }

@@ -47,7 +47,8 @@ class JournalCommandIT {
 
         ScriptRunner.Result dumped = run("journal", "dump", log.toString(), "--from", "0x1020", "--payload");
         assertThat(dumped.exitCode()).isZero();
-        assertThat(dumped.out().getFirst()).matches("4128 type 5, 96 bytes, .*: 01010000000000000001012f04616765640319782d646561642d6c65747465722d726f7574696e672d6b65790b066772617665730d782d6d6573736167652d74746c05e803000016782d646561642d6c65747465722d65786368616e67650b00");
+        assertThat(dumped.out().getFirst()).matches(
+                "4128 type 5, 96 bytes, .*: 01010000000000000001012f04616765640319782d646561642d6c65747465722d726f7574696e672d6b65790b066772617665730d782d6d6573736167652d74746c05e803000016782d646561642d6c65747465722d65786368616e67650b00");
         assertThat(dumped.out()).endsWith("intact");
     }
 
@@ -65,7 +66,8 @@ class JournalCommandIT {
                 .anyMatch(line -> line.startsWith("CORRUPT " + FIRST_SEGMENT + " at offset 4096: "))
                 .endsWith("1 corrupt");
 
-        assertThat(run("journal", "repair", data.toString(), "--dry-run").out()).endsWith("Dry run: nothing was changed.");
+        assertThat(run("journal", "repair", data.toString(), "--dry-run").out())
+                .endsWith("Dry run: nothing was changed.");
         assertThat(segment).hasBinaryContent(bytes);
         assertThat(run("journal", "repair", data.toString()).exitCode()).isZero();
         assertThat(data.resolve("repair-1").resolve(FIRST_SEGMENT)).hasBinaryContent(bytes);

@@ -82,7 +82,8 @@ class LinkCommandsIT {
     @Test
     void shouldLogInWithAClientCertificate() throws Exception {
         TestCertificates certificates = TestCertificates.in(directory);
-        String files = "certificate: '%s', key: '%s'".formatted(certificates.certificate("server"), certificates.key("server"));
+        String files = "certificate: '%s', key: '%s'".formatted(certificates.certificate("server"),
+                certificates.key("server"));
         String ca = "ca: '" + certificates.certificate("ca") + "'";
         String listener = "listeners: {amqp: {tls: {" + files + ", client-auth: required, client-" + ca + "}}}\n";
         try (SluiceMQ b = start("b", PEER.replace("name: link", "name: localhost") + listener);

@@ -64,7 +64,8 @@ class SaslClientsTest {
         ", PLAIN,"
     })
     void shouldChooseTheStrongestMechanismForTheCredentials(String user, String offered, String expected) {
-        LinkPeerConfig peer = new LinkPeerConfig(List.of(), user, user, LinkTlsConfig.DEFAULT, null, null, Duration.ZERO);
+        LinkPeerConfig peer =
+                new LinkPeerConfig(List.of(), user, user, LinkTlsConfig.DEFAULT, null, null, Duration.ZERO);
         try (SaslClients clients = new SaslClients()) {
             SaslClientExchange chosen = clients.begin(peer, List.of(offered.split(" ")), loops.get(0));
 

@@ -403,7 +403,8 @@ final class BrokerRuntime {
             closed.add(links.close(reason, FORCE_CLOSE_TIMEOUT));
         }
         listeners.values().forEach(listener -> closed.add(listener.stop(reason, CONNECTION_CLOSE_TIMEOUT)));
-        awaitOrLog(CONNECTION_CLOSE_TIMEOUT.plus(FORCE_CLOSE_TIMEOUT), CompletableFuture.allOf(closed.toArray(CompletableFuture[]::new)),
+        awaitOrLog(CONNECTION_CLOSE_TIMEOUT.plus(FORCE_CLOSE_TIMEOUT),
+                CompletableFuture.allOf(closed.toArray(CompletableFuture[]::new)),
                 LogEvent.CONNECTIONS_LEAKED,
                 "Connections still open after the shutdown timeout; closing them forcibly");
     }

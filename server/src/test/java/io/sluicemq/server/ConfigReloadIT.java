@@ -170,7 +170,8 @@ class ConfigReloadIT {
             assertThat(broker.addressStates()).isEmpty();
             assertThatThrownBy(() -> ask("{\"command\": \"dance\"}"))
                     .isInstanceOf(AdminRequestFailedException.class)
-                    .hasMessage("unknown command 'dance': expected one of why, addresses, links, release, reload, users");
+                    .hasMessage(
+                            "unknown command 'dance': expected one of why, addresses, links, release, reload, users");
             assertThatThrownBy(() -> ask("{}")).isInstanceOf(AdminRequestFailedException.class);
         }
         assertThat(data.resolve(AdminSocket.FILE)).doesNotExist();

@@ -283,7 +283,8 @@ class SegmentReclamationTest {
 
         for (int i = 0; i < 30; i++) {
             owner.journal.appendReserved(2, "0");
-            owner.journal.journal.beginCheckpoint(owner.journal.journal.end()).commit(owner.journal.loop, failure -> {});
+            owner.journal.journal.beginCheckpoint(owner.journal.journal.end()).commit(owner.journal.loop,
+                    failure -> {});
             owner.journal.advanceMillis(1000);
         }
 

@@ -91,7 +91,8 @@ public final class TlsServerContext {
                 .sslProvider(SslProvider.JDK)
                 .protocols(minVersion.protocols)
                 .clientAuth(clientAuth.netty);
-        X509Certificate[] issuers = clientCa == null ? new X509Certificate[0] : PemFiles.certificates(Part.CLIENT_CA, clientCa);
+        X509Certificate[] issuers =
+                clientCa == null ? new X509Certificate[0] : PemFiles.certificates(Part.CLIENT_CA, clientCa);
         if (clientCa != null) {
             builder.trustManager(issuers);
         }

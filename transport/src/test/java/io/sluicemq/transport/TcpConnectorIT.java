@@ -49,7 +49,8 @@ class TcpConnectorIT {
 
     @Test
     void shouldTryEveryAddressOfTheHost() throws Exception {
-        TcpConnector two = new TcpConnector(loops, LONG, host -> new InetAddress[] {InetAddress.ofLiteral("::1"), LOOPBACK});
+        TcpConnector two =
+                new TcpConnector(loops, LONG, host -> new InetAddress[] {InetAddress.ofLiteral("::1"), LOOPBACK});
         try (ServerSocket server = echo(new ServerSocket(0, 1, LOOPBACK))) {
             assertThat(connect(two, "amqp://b", server, LinkTlsConfig.DEFAULT)).isEqualTo("echo 7");
         }
@@ -97,13 +98,15 @@ class TcpConnectorIT {
         return new LinkTlsConfig(
                 List.of(chain.getLast()),
                 withCertificate ? chain : List.of(),
-                withCertificate ? PemFiles.privateKey(certificates.key("server"), chain.getFirst().getPublicKey()) : null,
+                withCertificate
+                        ? PemFiles.privateKey(certificates.key("server"), chain.getFirst().getPublicKey())
+                        : null,
                 List.of("TLSv1.3"));
     }
 
     private String connectTls(String host, LinkTlsConfig tls) throws Exception {
-        try (SSLServerSocket server = (SSLServerSocket)
-                certificates.client("server").getServerSocketFactory().createServerSocket(0, 1, LOOPBACK)) {
+        try (SSLServerSocket server = (SSLServerSocket) certificates.client("server").getServerSocketFactory()
+                .createServerSocket(0, 1, LOOPBACK)) {
             server.setNeedClientAuth(true);
             return connect(connector, "amqps://" + host, echo(server), tls);
         }

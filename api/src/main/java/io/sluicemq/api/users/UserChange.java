@@ -37,6 +37,7 @@ public record UserChange(
     /** Omits the password. */
     @Override
     public String toString() {
-        return "UserChange[role=" + role + ", loopbackOnly=" + loopbackOnly + ", limits=" + limits + ", link=" + link + "]";
+        return "UserChange[role=" + role + ", loopbackOnly=" + loopbackOnly + ", limits=" + limits + ", link=" + link
+                + "]";
     }
 }

@@ -220,8 +220,8 @@ public final class BrokerEngine implements LinkBroker {
 
     @Override
     public void retireLinkQueues(Loop loop, BiPredicate<String, TopologyOperations.QueueSpec> obsolete) {
-        hosts.forEach((name, host) ->
-                host.change(loop, topology -> linkQueues.get(name).retire(queue -> obsolete.test(name, queue))));
+        hosts.forEach((name, host) -> host.change(loop,
+                topology -> linkQueues.get(name).retire(queue -> obsolete.test(name, queue))));
     }
 
     /** Returns the admin interface of this broker. */

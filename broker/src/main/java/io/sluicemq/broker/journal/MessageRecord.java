@@ -148,8 +148,8 @@ public final class MessageRecord {
         boolean extraKeys = !message.extraKeys().isEmpty();
         boolean deaths = !message.deaths().isEmpty();
         target.put((byte) ((extraKeys ? EXTRA_KEYS : 0) | (deaths ? DEATHS : 0)
-        | (sequence == null ? 0 : SEQUENCED)
-        | (message.path().isEmpty() ? 0 : FORWARDED) | (message.durable() ? 0 : TRANSIENT)
+                | (sequence == null ? 0 : SEQUENCED)
+                | (message.path().isEmpty() ? 0 : FORWARDED) | (message.durable() ? 0 : TRANSIENT)
                 | (message.group() == null ? 0 : GROUPED)
                 | (message.notBeforeMillis() == 0 ? 0 : DELAYED)));
         target.put((byte) message.priority());

@@ -92,7 +92,8 @@ public final class SessionLinkOperations implements LinkOperations {
 
     LongHashSet skipped(LinkedQueue key) {
         if (skipped.size() > pruneAt) {
-            skipped.keySet().removeIf(each -> !each.queue.equals(session.host().table().queue(each.queue.queue().name())));
+            skipped.keySet()
+                    .removeIf(each -> !each.queue.equals(session.host().table().queue(each.queue.queue().name())));
             pruneAt = 2 * skipped.size();
         }
         return skipped.computeIfAbsent(key, absent -> new LongHashSet());

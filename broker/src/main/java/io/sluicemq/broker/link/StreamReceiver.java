@@ -70,7 +70,8 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
     private boolean closed;
 
     /** Stores messages in {@code queue} or, if that is null, publishes them to their topics. */
-    StreamReceiver(SessionLinkOperations links, String stream, String queue, LinkQueueSpec topics, Runnable onReplaced) {
+    StreamReceiver(SessionLinkOperations links, String stream, String queue, LinkQueueSpec topics,
+            Runnable onReplaced) {
         this.links = links;
         this.session = links.session;
         this.host = session.host();
@@ -272,10 +273,11 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             String exchange = message.exchange();
             if (result == BrokerSession.MATCHING_LIMIT) {
                 return new BrokerError.InvalidArgument(
-                        BrokerError.Kind.EXCHANGE, exchange, host.name(), "message", BrokerSession.MATCHING_LIMIT_REASON);
+                        BrokerError.Kind.EXCHANGE, exchange, host.name(), "message",
+                        BrokerSession.MATCHING_LIMIT_REASON);
             }
             return new BrokerError.AccessRefused(session.user(), BrokerError.Kind.EXCHANGE, exchange, host.name(),
-                            "write access to exchange '" + exchange + "' refused for user '" + session.user() + "'");
+                    "write access to exchange '" + exchange + "' refused for user '" + session.user() + "'");
         }
 
         QueueProxy target() {
@@ -305,7 +307,9 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         void requestPromise() {
             Queue target = target().queue();
             loop.send(target.loop(), () -> {
-                BrokerError error = target.isRemoved() ? host.noQueue(queue) : target.promise(List.of(new PromisedMessage(message)));
+                BrokerError error = target.isRemoved()
+                        ? host.noQueue(queue)
+                        : target.promise(List.of(new PromisedMessage(message)));
                 target.loop().send(loop, () -> {
                     awaitsPromise = false;
                     promised = error == null;

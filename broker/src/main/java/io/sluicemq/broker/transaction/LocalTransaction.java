@@ -99,7 +99,8 @@ public final class LocalTransaction implements Transaction {
         int found = session.route(message);
         if (found > 0) {
             uncommitted.add(new PendingPublish(
-                    message, session.lastRoute(), session.host().multicastAccount(message.exchange(), message.routingKey())));
+                    message, session.lastRoute(),
+                    session.host().multicastAccount(message.exchange(), message.routingKey())));
         }
         return found;
     }

@@ -269,7 +269,7 @@ class AddressModelTest {
 
     @ParameterizedTest
     @CsvSource({"amq.topic, audit, true", "amq.topic, amq.topic, false",
-            "events, events, true", "events, events, false"})
+        "events, events, true", "events, events, false"})
     void shouldRebuildAccountsInRecovery(String exchange, String match, boolean crash) {
         start(limit(match, DROP, 10));
         client.<Void>asks(reply -> client.client.declareExchange(

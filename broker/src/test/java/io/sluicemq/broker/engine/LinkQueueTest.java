@@ -90,7 +90,8 @@ class LinkQueueTest {
         client.declares("q", Map.of());
         InboundStream stream = client.<InboundStream>asks(
                 reply -> TestLinkConsumer.links(client).receivePublished(null, SPEC, () -> {}, reply)).result();
-        for (Message message : List.of(TestBroker.message("", "q", ""), TestBroker.message("amq.topic", "excluded", ""))) {
+        for (Message message : List.of(TestBroker.message("", "q", ""),
+                TestBroker.message("amq.topic", "excluded", ""))) {
             RecordingCallback<Void> result = client.asks(reply -> {
                 Completion completion = client.completion(reply);
                 stream.publish(message, 0, completion, new TestProducer(client.loop));

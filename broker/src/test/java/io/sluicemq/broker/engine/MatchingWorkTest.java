@@ -115,8 +115,8 @@ class MatchingWorkTest {
     @Test
     void shouldShareOneBudgetAmongAllQueuesOfALoop() {
         List<String> queues = IntStream.range(0, 30).mapToObj(i -> "q" + i).toList();
-        queues.forEach(name ->
-                client.binds("amq.fanout", client.declares(name, Map.of("x-filter", "" + MessageFilter.MAX_COST))));
+        queues.forEach(name -> client.binds("amq.fanout",
+                client.declares(name, Map.of("x-filter", "" + MessageFilter.MAX_COST))));
         broker.schedule = new SplittableRandom(1);
 
         runBounded(List.of(even), () -> List.of("m1", "m2", "m3", "m5")

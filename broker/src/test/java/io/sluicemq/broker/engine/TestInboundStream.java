@@ -35,7 +35,8 @@ final class TestInboundStream {
     }
 
     RecordingCallback<Void> publishes(long number) {
-        return publishes(number, TestBroker.persistent("origin", "key", "m" + number).forwarded(List.of("a"), List.of()));
+        return publishes(number,
+                TestBroker.persistent("origin", "key", "m" + number).forwarded(List.of("a"), List.of()));
     }
 
     void closes(boolean forgetMark) {

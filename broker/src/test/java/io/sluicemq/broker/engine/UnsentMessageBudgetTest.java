@@ -104,7 +104,8 @@ class UnsentMessageBudgetTest {
         publishLarge();
         pageOutEverything();
 
-        TestConsumer consumer = client.consumes(new ConsumerSpec("a", "tag", false, false, false, 0, true, 0, Map.of()));
+        TestConsumer consumer =
+                client.consumes(new ConsumerSpec("a", "tag", false, false, false, 0, true, 0, Map.of()));
         assertThat(consumer.creditWanted).isOne();
         assertThat(broker.queue("a").residentMessages()).isZero();
 

@@ -121,7 +121,8 @@ public final class ListResourcesCommand implements Callable<Integer> {
             return broker.run(this::get);
         }
         if ((kind != ResourceKind.ADDRESSES && kind != ResourceKind.LINKS) || name != null) {
-            throw new ParameterException(spec.commandLine(), "--data is supported only for listing addresses and links");
+            throw new ParameterException(spec.commandLine(),
+                    "--data is supported only for listing addresses and links");
         }
         allHosts = true;
         return socket.run(() -> print(paged(query -> socket.request(kind.plural(), query)), ""));

@@ -88,7 +88,8 @@ public final class HttpServer implements AutoCloseable {
         // Parsing needs about six times a body's size. Small requests must fit beside one of the maximum size.
         long largest = options.maxRequestBytes();
         this.bodyBudgetKib = new Semaphore(kibibytes(
-                Math.clamp(Runtime.getRuntime().maxMemory() / 32, largest + largest / 8, MAX_BUFFERED_BODIES * largest)));
+                Math.clamp(Runtime.getRuntime().maxMemory() / 32, largest + largest / 8,
+                        MAX_BUFFERED_BODIES * largest)));
         this.starter = Thread.ofPlatform().daemon().name("sluicemq-http-start").unstarted(() -> start(routes));
     }
 

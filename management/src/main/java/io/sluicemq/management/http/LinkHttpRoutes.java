@@ -98,8 +98,8 @@ final class LinkHttpRoutes {
     void explain(ApiRequest call, List<AddressView> addresses, ObjectNode why) {
         String subject = call.query("subject");
         Set<List<String>> queues = new HashSet<>();
-        addresses.forEach(address ->
-                address.queues().forEach(queue -> queues.add(List.of(address.virtualHost(), queue.name()))));
+        addresses.forEach(
+                address -> address.queues().forEach(queue -> queues.add(List.of(address.virtualHost(), queue.name()))));
         append(call, why, row -> queues.contains(List.of(row.virtualHost(), row.queue()))
                 || (subject == null ? row.isBlocked() : subject.equals(row.name()) || subject.equals(row.queue())));
     }
@@ -121,8 +121,9 @@ final class LinkHttpRoutes {
                 .toList();
         Map<List<String>, Long> ready = new HashMap<>();
         call.await(broker.describeQueues(queues))
-                .forEach(queue -> ready.put(List.of(queue.descriptor().virtualHost(), queue.name()), queue.readyMessages()));
-        shown.forEach(row ->
-                links.add(row.toJson().put("messages_ready", ready.get(List.of(row.virtualHost(), row.queue())))));
+                .forEach(queue -> ready.put(List.of(queue.descriptor().virtualHost(), queue.name()),
+                        queue.readyMessages()));
+        shown.forEach(row -> links
+                .add(row.toJson().put("messages_ready", ready.get(List.of(row.virtualHost(), row.queue())))));
     }
 }

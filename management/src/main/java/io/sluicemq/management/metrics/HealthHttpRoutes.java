@@ -44,7 +44,8 @@ public final class HealthHttpRoutes {
                         "/health/ready",
                         "200 if the broker accepts messages, else 503 with the reasons", this::ready),
                 HttpRoute.open(
-                        "/health/storage", "200 unless journal data is corrupt or unreadable, else 503", this::storage));
+                        "/health/storage", "200 unless journal data is corrupt or unreadable, else 503",
+                        this::storage));
     }
 
     private ApiResponse live(ApiRequest call) {

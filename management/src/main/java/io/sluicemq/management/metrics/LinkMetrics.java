@@ -22,15 +22,16 @@ final class LinkMetrics {
                     .by("vhost", "link"),
             counter("sluicemq_link_received_total", "Messages received from the other broker.",
                     sum(LinkStatus::received)).by("vhost", "link"),
-            gauge("sluicemq_link_in_doubt_messages", "Messages held until the other broker reports whether it has them.",
+            gauge("sluicemq_link_in_doubt_messages",
+                    "Messages held until the other broker reports whether it has them.",
                     sum(entry -> entry.links().stream().mapToLong(LinkStatus.Destination::inDoubt).sum()))
                     .by("vhost", "link"));
 
     private LinkMetrics() {}
 
     private static MetricDefinition.Source sum(ToLongFunction<LinkStatus> value) {
-        return (data, points) ->
-                totals(data, value).forEach((labels, total) -> points.add(total, labels.get(0), labels.get(1)));
+        return (data, points) -> totals(data, value)
+                .forEach((labels, total) -> points.add(total, labels.get(0), labels.get(1)));
     }
 
     private static void states(MetricsScrapeData data, MetricSampleBuilder points) {

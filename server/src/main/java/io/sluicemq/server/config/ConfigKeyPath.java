@@ -178,7 +178,8 @@ public final class ConfigKeyPath {
                     PathSegment which = steps.get(at++);
                     Optional<String> identity = which.bracketed
                             ? Optional.of(which.word)
-                            : spelling(settings.list(list).stream().flatMap(item -> item.find(list.identity()).stream()),
+                            : spelling(
+                                    settings.list(list).stream().flatMap(item -> item.find(list.identity()).stream()),
                                     which.word);
                     settings = identity.isPresent()
                             ? element(settings, list, identity.get(), path, problems)

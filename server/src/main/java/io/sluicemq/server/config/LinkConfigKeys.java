@@ -142,7 +142,8 @@ final class LinkConfigKeys {
 
     static final Option<Duration> IN_DOUBT_TIMEOUT = Option.of(
             "in-doubt-timeout",
-            OptionType.DURATION.where("a duration from 1ms to 365d", time -> time.isPositive() && time.toDays() <= 365).orNone(NO_TIMEOUT),
+            OptionType.DURATION.where("a duration from 1ms to 365d", time -> time.isPositive() && time.toDays() <= 365)
+                    .orNone(NO_TIMEOUT),
             "Time after which in-doubt messages become ready again, which can duplicate them.")
             .defaultsTo(NO_TIMEOUT);
 

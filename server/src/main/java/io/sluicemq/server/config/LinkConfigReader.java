@@ -53,7 +53,8 @@ public final class LinkConfigReader {
                 LinkConfigReader reader = new LinkConfigReader(list, entry, problems);
                 LinkConfig link = reader.link(settings.get(ServerConfigKeys.VIRTUAL_HOSTS));
                 if (links.putIfAbsent(link.name(), link) != null) {
-                    reader.report(LinkConfigKeys.NAME, "has the name of a bridge: expected a name that is unique across both lists");
+                    reader.report(LinkConfigKeys.NAME,
+                            "has the name of a bridge: expected a name that is unique across both lists");
                 }
             }
         }
@@ -75,7 +76,8 @@ public final class LinkConfigReader {
         }
         Duration timeout = entry.get(LinkConfigKeys.IN_DOUBT_TIMEOUT);
         return new LinkConfig(
-                entry.get(LinkConfigKeys.NAME), virtualHost, peer(), policy(), timeout.equals(LinkConfigKeys.NO_TIMEOUT) ? null : timeout);
+                entry.get(LinkConfigKeys.NAME), virtualHost, peer(), policy(),
+                timeout.equals(LinkConfigKeys.NO_TIMEOUT) ? null : timeout);
     }
 
     private LinkPolicy policy() {
@@ -93,8 +95,9 @@ public final class LinkConfigReader {
             report(LinkConfigKeys.QUEUES, "links nothing: expected at least one pattern in queues or topics");
         }
         if (policy.duplex() && policy.mode() == LinkPolicy.Mode.BRIDGE_ALWAYS && !policy.queues().isEmpty()) {
-            report(LinkConfigKeys.DUPLEX, "combines duplex with forward: always, so both brokers would give their messages away:"
-                    + " expected forward: on-demand for queues");
+            report(LinkConfigKeys.DUPLEX,
+                    "combines duplex with forward: always, so both brokers would give their messages away:"
+                            + " expected forward: on-demand for queues");
         }
         return policy;
     }
@@ -103,11 +106,14 @@ public final class LinkConfigReader {
         if (!bridge) {
             return LinkPolicy.Mode.FEDERATION;
         }
-        return entry.get(LinkConfigKeys.FORWARD).equals("always") ? LinkPolicy.Mode.BRIDGE_ALWAYS : LinkPolicy.Mode.BRIDGE_ON_DEMAND;
+        return entry.get(LinkConfigKeys.FORWARD).equals("always")
+                ? LinkPolicy.Mode.BRIDGE_ALWAYS
+                : LinkPolicy.Mode.BRIDGE_ON_DEMAND;
     }
 
     private LinkPeerConfig peer() {
-        List<LinkUrl> urls = entry.get(LinkConfigKeys.URLS).stream().map(url -> LinkUrl.parse(url).orElseThrow()).toList();
+        List<LinkUrl> urls =
+                entry.get(LinkConfigKeys.URLS).stream().map(url -> LinkUrl.parse(url).orElseThrow()).toList();
         if (urls.isEmpty()) {
             report(LinkConfigKeys.URLS, "has no urls: expected at least one, such as amqp://host:5672");
         }
@@ -134,7 +140,8 @@ public final class LinkConfigReader {
         if (inline && inFile) {
             report(LinkConfigKeys.PASSWORD_FILE, "has both password and password-file: expected only one");
         } else if (entry.has(LinkConfigKeys.USER) != (inline || inFile)) {
-            report(LinkConfigKeys.USER, "has incomplete credentials: expected user with password or password-file, or none of them");
+            report(LinkConfigKeys.USER,
+                    "has incomplete credentials: expected user with password or password-file, or none of them");
         } else if (inFile) {
             try (InputStream in = Files.newInputStream(entry.get(LinkConfigKeys.PASSWORD_FILE))) {
                 String text = new String(in.readNBytes(MAX_PASSWORD_BYTES), StandardCharsets.UTF_8);
@@ -158,10 +165,13 @@ public final class LinkConfigReader {
         List<X509Certificate> chain = certificates(tls, LinkConfigKeys.TLS_CERTIFICATE);
         try {
             PrivateKey key =
-                    chain.isEmpty() ? null : PemFiles.privateKey(tls.get(LinkConfigKeys.TLS_KEY), chain.getFirst().getPublicKey());
+                    chain.isEmpty()
+                            ? null
+                            : PemFiles.privateKey(tls.get(LinkConfigKeys.TLS_KEY), chain.getFirst().getPublicKey());
             return new LinkTlsConfig(trusted, chain, key, TlsConfig.minVersion(tls).protocols());
         } catch (TlsFileException e) {
-            reportFile(tls, "tls.", LinkConfigKeys.TLS_KEY, "a file with the certificate's private key (" + e.getMessage() + ")");
+            reportFile(tls, "tls.", LinkConfigKeys.TLS_KEY,
+                    "a file with the certificate's private key (" + e.getMessage() + ")");
             return LinkTlsConfig.DEFAULT;
         }
     }

@@ -39,7 +39,8 @@ public record UserConfig(
 
     /** Hashes the password, which takes a few milliseconds. */
     public User toUser() {
-        return new User(name, password, role, loopbackOnly, access().withLink(link).withMonitor(role.isPresent())).withLimits(limits);
+        return new User(name, password, role, loopbackOnly, access().withLink(link).withMonitor(role.isPresent()))
+                .withLimits(limits);
     }
 
     /** Omits the password. */

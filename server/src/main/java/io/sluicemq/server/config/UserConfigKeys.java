@@ -138,7 +138,8 @@ public final class UserConfigKeys {
             "Users with plain-text passwords, intended for tests; see [security](security.md). Without users or a"
                     + " users file, `guest` can log in from loopback with the password `guest`.",
             USER_NAME,
-            new ConfigSection("USER", "One user.", USER_NAME, USER_PASSWORD, USER_VIRTUAL_HOSTS, USER_LOOPBACK_ONLY, USER_LINK,
+            new ConfigSection("USER", "One user.", USER_NAME, USER_PASSWORD, USER_VIRTUAL_HOSTS, USER_LOOPBACK_ONLY,
+                    USER_LINK,
                     USER_ROLE, USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES,
                     USER_MAX_MESSAGE_SIZE, USER_MAX_SUSPENDED_LINKS));
 
@@ -165,7 +166,8 @@ public final class UserConfigKeys {
             "users",
             "Stored users.",
             USER_NAME,
-            new ConfigSection("USER", "One user.", USER_NAME, STORED_SHA_256, STORED_SHA_512, USER_LOOPBACK_ONLY, USER_LINK,
+            new ConfigSection("USER", "One user.", USER_NAME, STORED_SHA_256, STORED_SHA_512, USER_LOOPBACK_ONLY,
+                    USER_LINK,
                     USER_ROLE,
                     USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE,
                     USER_MAX_SUSPENDED_LINKS));

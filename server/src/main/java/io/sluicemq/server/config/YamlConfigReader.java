@@ -317,6 +317,8 @@ public final class YamlConfigReader {
 
     /** Omits the name of an undefined alias, which may be an unquoted password. */
     private static String oneLine(String text) {
-        return text == null ? "unexpected end of input" : text.replaceAll("\\s+", " ").replaceFirst("(undefined alias) .*", "$1").strip();
+        return text == null
+                ? "unexpected end of input"
+                : text.replaceAll("\\s+", " ").replaceFirst("(undefined alias) .*", "$1").strip();
     }
 }

@@ -70,7 +70,8 @@ public final class DataDirectoryBackup {
             throw new DataDirectoryException("backup target " + target + " is inside the data directory");
         }
         if (Files.exists(target)
-                && !(Files.isDirectory(target) && list(target).stream().allMatch(each -> each.endsWith("lost+found")))) {
+                && !(Files.isDirectory(target)
+                        && list(target).stream().allMatch(each -> each.endsWith("lost+found")))) {
             throw new DataDirectoryException("backup target " + target + " is not an empty directory");
         }
     }

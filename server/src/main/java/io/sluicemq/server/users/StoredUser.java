@@ -49,7 +49,9 @@ public record StoredUser(
     }
 
     User toUser() {
-        return User.stored(name, password, role, loopbackOnly, new UserAccess(Map.copyOf(permissions), null, link, role.isPresent()))
+        return User
+                .stored(name, password, role, loopbackOnly,
+                        new UserAccess(Map.copyOf(permissions), null, link, role.isPresent()))
                 .withLimits(limits);
     }
 

@@ -232,7 +232,8 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         } else {
             permissions = Optional.empty();
         }
-        return new UserView(user.name(), user.role(), user.loopbackOnly(), true, false, permissions, user.limits(), user.link());
+        return new UserView(user.name(), user.role(), user.loopbackOnly(), true, false, permissions, user.limits(),
+                user.link());
     }
 
     @Override

@@ -453,7 +453,8 @@ class HttpAdminActionsIT {
         http.put("/api/queues/%2F/q", "{}");
         publish("q", "tea");
         String path = "/api/queues/%2F/q/get";
-        assertThat(http.post(path, "{\"ackmode\":\"ack_requeue_false\",\"encoding\":\"utf8\"}").status()).isEqualTo(400);
+        assertThat(http.post(path, "{\"ackmode\":\"ack_requeue_false\",\"encoding\":\"utf8\"}").status())
+                .isEqualTo(400);
         for (int i = 0; i < 33; i++) { // more than the limit of concurrent responses
             assertThat(http.post(path, "{\"count\":0}").status()).isEqualTo(400);
             assertThat(http.post(path, "{}").json().get(0).path("payload").asString()).isEqualTo("tea");

@@ -48,7 +48,8 @@ class UsersFileTest {
                 "/", PermissionGrant.of(List.of("#"), List.of("orders.#", "regex:^a\\\\b\"$"), List.of()),
                 "b c", PermissionGrant.of(List.of(), List.of(), List.of("x"))),
                 new UserLimits(Map.of(
-                        UserLimit.CONNECTIONS, 7L, UserLimit.MESSAGE_BYTES, 65_536L, UserLimit.QUEUES, 0L)), false);
+                        UserLimit.CONNECTIONS, 7L, UserLimit.MESSAGE_BYTES, 65_536L, UserLimit.QUEUES, 0L)),
+                false);
     }
 
     @Test

@@ -17,7 +17,8 @@ record BridgeIsolationScenario(LinkedSluiceMq a, LinkedSluiceMq b, LinkResults r
 
     static String configA(int portB) {
         return "bridges: " + DISPATCH_TYPES.stream()
-                .map(type -> LinkedSluiceMq.entry(type, portB, "queues: ['" + type + ".*'], remote-dispatch-type: " + type))
+                .map(type -> LinkedSluiceMq.entry(type, portB,
+                        "queues: ['" + type + ".*'], remote-dispatch-type: " + type))
                 .toList();
     }
 
@@ -59,7 +60,8 @@ record BridgeIsolationScenario(LinkedSluiceMq a, LinkedSluiceMq b, LinkResults r
             LinkResults.await("the queues are empty",
                     () -> a.messages(q1) + a.messages(q2) + b.messages(q1) + b.messages(q2) == 0);
         }
-        results.row(type, mode, MESSAGES, split, MESSAGES, Math.round(LinkResults.median(rates)), LinkResults.median(ratios));
+        results.row(type, mode, MESSAGES, split, MESSAGES, Math.round(LinkResults.median(rates)),
+                LinkResults.median(ratios));
         return ratios;
     }
 

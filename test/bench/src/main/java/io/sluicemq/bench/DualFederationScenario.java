@@ -94,7 +94,8 @@ record DualFederationScenario(LinkedNode a, LinkedNode b, LinkResults results, i
     /** Repeats the measurement only while the total stays within the limit. */
     private double medianDrainSeconds(LinkedNode node, String queue) throws JMSException {
         List<Double> samples = new ArrayList<>();
-        for (double total = 0; samples.size() < repeats && total < DRAIN_LIMIT.toSeconds(); total += samples.getLast()) {
+        for (double total = 0; samples.size() < repeats && total < DRAIN_LIMIT.toSeconds();
+                total += samples.getLast()) {
             LinkJmsClient.send(a, LinkJmsClient.SendMode.TRANSACTED, MESSAGES, queue);
             List<Integer> consumed = new ArrayList<>();
             long start = System.nanoTime();

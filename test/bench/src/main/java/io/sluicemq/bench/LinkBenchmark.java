@@ -95,8 +95,9 @@ public final class LinkBenchmark implements Callable<Integer> {
     private void federation() throws Exception {
         DualFederationScenario.printHeading(results);
         IntFunction<String> config = config("federations", "queues: [" + FEDERATED + "], consumer-window-size: 0");
-        withSluiceMq(BenchmarkTarget.HEAP, config, config, (a, b) ->
-                new DualFederationScenario(a, b, results, prefetch, repeats).run("SluiceMQ", FEDERATED).check(results));
+        withSluiceMq(BenchmarkTarget.HEAP, config, config,
+                (a, b) -> new DualFederationScenario(a, b, results, prefetch, repeats).run("SluiceMQ", FEDERATED)
+                        .check(results));
         withArtemis((a, b) -> {
             for (String mode : LinkedArtemis.FEDERATION_MODES) {
                 new DualFederationScenario(a, b, results, prefetch, repeats)
@@ -108,11 +109,12 @@ public final class LinkBenchmark implements Callable<Integer> {
     private void throughput() throws Exception {
         results.table("Bridge", "Persistent 1 KiB messages per second", "Samples, starting with the warm-up");
         List<Double> rates = new ArrayList<>();
-        withSluiceMq(BenchmarkTarget.HEAP, config("bridges", "queues: [" + BRIDGED + "], forward: always"), port -> "", (a, b) -> {
-            a.declare(List.of(BRIDGED));
-            b.declare(List.of(BRIDGED));
-            rates.add(bridgeRate("SluiceMQ", a, b));
-        });
+        withSluiceMq(BenchmarkTarget.HEAP, config("bridges", "queues: [" + BRIDGED + "], forward: always"), port -> "",
+                (a, b) -> {
+                    a.declare(List.of(BRIDGED));
+                    b.declare(List.of(BRIDGED));
+                    rates.add(bridgeRate("SluiceMQ", a, b));
+                });
         withArtemis((a, b) -> results.require(
                 rates.getFirst() >= 2 * bridgeRate("Artemis " + LinkedArtemis.VERSION + ", core bridge", a, b),
                 "the bridge has twice the rate of the Artemis core bridge"));

@@ -32,10 +32,12 @@ final class LinkedArtemis implements LinkedNode {
     LinkedArtemis(ProcessSandbox sandbox, String name, int port, int peerPort) throws Exception {
         this.sandbox = sandbox;
         this.port = port;
-        copyResource("artemis-links.xml", Files.createDirectory(sandbox.directory().resolve("etc")).resolve("broker.xml"));
+        copyResource("artemis-links.xml",
+                Files.createDirectory(sandbox.directory().resolve("etc")).resolve("broker.xml"));
         int jmxPort = ProcessSandbox.freePort();
         process = sandbox.start("artemis", sandbox.directory(), Map.of(), List.of(
-                JAVA, BenchmarkTarget.HEAP, "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow",
+                JAVA, BenchmarkTarget.HEAP, "--enable-native-access=ALL-UNNAMED",
+                "--sun-misc-unsafe-memory-access=allow",
                 JMX + "host=127.0.0.1", JMX + "port=" + jmxPort, JMX + "authenticate=false", JMX + "ssl=false",
                 "-Djava.rmi.server.hostname=127.0.0.1",
                 "-Dnode=" + name, "-Dport=" + port, "-Dpeer.port=" + peerPort, "-cp", LIBRARIES + "/*",

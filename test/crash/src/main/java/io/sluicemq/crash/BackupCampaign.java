@@ -135,7 +135,8 @@ public final class BackupCampaign implements Callable<Integer> {
                         || ids.getFirst() > queue.consumed
                         || ids.getLast() < confirmed.get(i) - 1
                         || ids.size() < Math.min(queue.length, confirmed.get(i))
-                        || !ids.equals(LongStream.rangeClosed(Math.max(0, ids.getFirst()), ids.getLast()).boxed().toList())) {
+                        || !ids.equals(
+                                LongStream.rangeClosed(Math.max(0, ids.getFirst()), ids.getLast()).boxed().toList())) {
                     findings.fault(target + ": " + queue.name + " had " + confirmed.get(i) + " confirmed and at most "
                             + queue.consumed + " consumed, but holds " + ids);
                 }

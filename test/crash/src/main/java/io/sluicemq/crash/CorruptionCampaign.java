@@ -59,11 +59,13 @@ public final class CorruptionCampaign implements Callable<Integer> {
         List<CorruptionTemplate> templates =
                 CorruptionTemplate.create(dir.resolve("template"), new Random(random.nextLong()));
         for (int i = 0; i < faults && findings.faultCount() < 10; i++) {
-            InjectedFault fault = InjectedFault.random(templates.get(i % templates.size()), new Random(random.nextLong()));
+            InjectedFault fault =
+                    InjectedFault.random(templates.get(i % templates.size()), new Random(random.nextLong()));
             findings.count("fault: " + fault.kind());
             findings.count("file: " + fault.file().replaceAll("[0-9a-f]{16}", "*"));
             try {
-                findings.count("outcome: " + new CorruptionTrial(fault, dir.resolve("data")).run(random.nextInt(3) == 0));
+                findings.count(
+                        "outcome: " + new CorruptionTrial(fault, dir.resolve("data")).run(random.nextInt(3) == 0));
             } catch (IOException | TimeoutException | RuntimeException e) {
                 findings.fault("fault-" + i + ", " + fault + ": " + e);
                 out.println("fault-" + i + " failed: " + e);

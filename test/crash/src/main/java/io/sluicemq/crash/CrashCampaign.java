@@ -128,7 +128,7 @@ public final class CrashCampaign implements Callable<Integer> {
         String repeat =
                 "test/run crash --rounds " + rounds + " --seed " + chosen + " --max-load-millis " + maxLoadMillis
                         + (quick ? " --quick" : "")
-                + (sync == null ? "" : " --sync " + sync.name().toLowerCase(Locale.ROOT))
+                        + (sync == null ? "" : " --sync " + sync.name().toLowerCase(Locale.ROOT))
                         + (config == null ? "" : " --config " + config);
         out.println("Running in " + workDir + "; to repeat: " + repeat);
         KillableBrokerProcess.command(); // creates the AOT cache

@@ -135,7 +135,8 @@ final class KillableBrokerProcess implements AutoCloseable {
 
     /** Returns the address of the HTTP API, which must be enabled. */
     URI httpUri() {
-        return URI.create(Pattern.compile("http://[0-9.:]+").matcher(readyLine).results().findFirst().orElseThrow().group());
+        return URI.create(
+                Pattern.compile("http://[0-9.:]+").matcher(readyLine).results().findFirst().orElseThrow().group());
     }
 
     /** Returns the time from JVM start to readiness. */

@@ -136,7 +136,8 @@ public final class LinkCrashCampaign implements Callable<Integer> {
                 Collections.shuffle(cycle, random);
                 ledger.collect(a.port());
                 ledger.collect(b.port());
-                out.println("round " + round + " after " + TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - start) + " s");
+                out.println("round " + round + " after " + TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - start)
+                        + " s");
             }
         }
         if (report.faultCount() == 0) {

@@ -45,8 +45,10 @@ final class LinkCrashWorkload {
         Connection a = connect(portA);
         Connection b = connect(portB);
         for (String queue : QUEUES) {
-            start(queue.equals(PULLED) ? b : a, seeds, (connection, random) -> consume(connection, random, queue, false));
-            start(queue.equals(PULLED) ? a : b, seeds, (connection, random) -> consume(connection, random, queue, true));
+            start(queue.equals(PULLED) ? b : a, seeds,
+                    (connection, random) -> consume(connection, random, queue, false));
+            start(queue.equals(PULLED) ? a : b, seeds,
+                    (connection, random) -> consume(connection, random, queue, true));
         }
     }
 
@@ -101,7 +103,8 @@ final class LinkCrashWorkload {
             int first = ledger.allocate(count);
             for (int i = 0; i < count; i++) {
                 int bytes = VerifiableBody.MIN_BYTES + random.nextInt(random.nextInt(500) == 0 ? 300_000 : 1_000);
-                channel.basicPublish("", queue, MessageProperties.PERSISTENT_BASIC, VerifiableBody.of(first + (long) i, bytes));
+                channel.basicPublish("", queue, MessageProperties.PERSISTENT_BASIC,
+                        VerifiableBody.of(first + (long) i, bytes));
             }
             channel.waitForConfirmsOrDie();
             ledger.confirm(first, count);

@@ -76,8 +76,8 @@ class StorageFaultTest {
     }
 
     private static String get(InProcessBroker broker, String path) throws IOException {
-        var http = (HttpURLConnection)
-                URI.create(broker.broker.httpUri().orElseThrow()).resolve(path).toURL().openConnection();
+        var http = (HttpURLConnection) URI.create(broker.broker.httpUri().orElseThrow()).resolve(path).toURL()
+                .openConnection();
         try (InputStream in = http.getResponseCode() == 200 ? http.getInputStream() : http.getErrorStream()) {
             return http.getResponseCode() + " " + new String(in.readAllBytes(), StandardCharsets.UTF_8);
         }

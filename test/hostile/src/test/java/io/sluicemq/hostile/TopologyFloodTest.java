@@ -99,7 +99,8 @@ class TopologyFloodTest {
     void shouldConfirmPublishesWhateverASubscribersSelectorCosts(String unit, String end, int kept) throws IOException {
         try (Amqp091HostileClient peer = Amqp091HostileClient.withChannel(broker.port())) {
             String selector = "s LIKE '%" + unit.repeat(7500) + end + "'";
-            peer.send(exclusiveQueue("q", table -> table.field("x-filter", selector)), RawFrames.confirmSelect(1, true));
+            peer.send(exclusiveQueue("q", table -> table.field("x-filter", selector)),
+                    RawFrames.confirmSelect(1, true));
             for (String last : List.of("a", "b")) {
                 peer.send(publishWithHeaders("", "q", table -> table.field("s", "a".repeat(100_000) + last)));
                 peer.expect(1, 60, 80);

@@ -81,7 +81,8 @@ final class PeerScenarios {
 
             // Any message that was not acknowledged upstream would come first.
             link.remote.createProducer().send(link.remote.createQueue(peer.queueAddress(queue)), "last");
-            assertThat(next(link, consumer(link.remote, peer.queueAddress(queue))).getBody(String.class)).isEqualTo("last");
+            assertThat(next(link, consumer(link.remote, peer.queueAddress(queue))).getBody(String.class))
+                    .isEqualTo("last");
         }
     }
 
@@ -107,7 +108,8 @@ final class PeerScenarios {
             } else {
                 link.awaitStatus(status -> assertThat(status.toString()).contains("REFUSED", "selectors"));
             }
-            expect(link, consumer(link.remote, peer.queueAddress("selected")), index -> index < 100 || !peer.appliesSelectors());
+            expect(link, consumer(link.remote, peer.queueAddress("selected")),
+                    index -> index < 100 || !peer.appliesSelectors());
         }
     }
 
@@ -160,7 +162,8 @@ final class PeerScenarios {
     }
 
     private void bridge(String type) throws Exception {
-        try (LinkedBroker link = link("bridges", type, "forward: always, prefetch-size: 10, remote-dispatch-type: " + type)) {
+        try (LinkedBroker link =
+                link("bridges", type, "forward: always, prefetch-size: 10, remote-dispatch-type: " + type)) {
             send(link.local, type);
             expect(link, consumer(link.remote, peer.queueAddress(type)), index -> true);
             link.awaitStatus(status -> {
@@ -181,7 +184,8 @@ final class PeerScenarios {
 
     private void bridgeTopic() throws Exception {
         peer.declare("news");
-        try (LinkedBroker link = new LinkedBroker(peer, "bridges", "guest", "topics: [news, unheard], forward: always")) {
+        try (LinkedBroker link =
+                new LinkedBroker(peer, "bridges", "guest", "topics: [news, unheard], forward: always")) {
             JMSConsumer subscriber = peer.hasSubscriptions()
                     ? link.remote.createConsumer(link.remote.createTopic(peer.topicAddress("news")))
                     : consumer(link.remote, peer.queueAddress("news"));
@@ -234,7 +238,8 @@ final class PeerScenarios {
 
     private void missingQueue() throws Exception {
         peer.declare("present");
-        try (LinkedBroker link = new LinkedBroker(peer, "bridges", "guest", "queues: [missing, present], forward: always")) {
+        try (LinkedBroker link =
+                new LinkedBroker(peer, "bridges", "guest", "queues: [missing, present], forward: always")) {
             send(link.local, "missing");
             send(link.local, "present");
             expect(link, consumer(link.remote, peer.queueAddress("present")), index -> true);
@@ -261,7 +266,8 @@ final class PeerScenarios {
 
     private static void send(JMSContext context, String queue) {
         for (int i = 0; i < MESSAGES; i++) {
-            context.createProducer().setProperty("n", i).setDeliveryMode(mode(i)).send(context.createQueue(queue), body(i));
+            context.createProducer().setProperty("n", i).setDeliveryMode(mode(i)).send(context.createQueue(queue),
+                    body(i));
         }
     }
 

@@ -33,7 +33,8 @@ public final class RabbitMqLinkCampaign implements Callable<Integer> {
         RabbitMqPeer peer = new RabbitMqPeer(queueType);
         int failures = 0;
         try {
-            System.out.println("RabbitMQ " + peer.start(prefix.toAbsolutePath().resolve("bin")) + ", " + queueType + " queues");
+            System.out.println(
+                    "RabbitMQ " + peer.start(prefix.toAbsolutePath().resolve("bin")) + ", " + queueType + " queues");
             for (var scenario : new PeerScenarios(peer).all().entrySet()) {
                 try {
                     scenario.getValue().run();
@@ -51,7 +52,8 @@ public final class RabbitMqLinkCampaign implements Callable<Integer> {
 
     private boolean install() throws InterruptedException {
         List<String> command =
-                List.of("micromamba", "create", "-y", "-q", "-p", prefix.toString(), "-c", "conda-forge", "rabbitmq-server=4.2");
+                List.of("micromamba", "create", "-y", "-q", "-p", prefix.toString(), "-c", "conda-forge",
+                        "rabbitmq-server=4.2");
         try {
             return new ProcessBuilder(command).inheritIO().start().waitFor() == 0;
         } catch (IOException e) {

@@ -50,7 +50,8 @@ final class RabbitMqPeer implements PeerBroker {
         environment.put("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "-kernel inet_dist_use_interface {127,0,0,1}");
         environment.put("RABBITMQ_MNESIA_BASE", directory.resolve("data").toString());
         environment.put("RABBITMQ_LOG_BASE", directory.resolve("log").toString());
-        environment.put("RABBITMQ_ENABLED_PLUGINS_FILE", Files.writeString(directory.resolve("plugins"), "[].").toString());
+        environment.put("RABBITMQ_ENABLED_PLUGINS_FILE",
+                Files.writeString(directory.resolve("plugins"), "[].").toString());
         environment.put("RABBITMQ_CONFIG_FILE", Files.createFile(directory.resolve("rabbitmq.conf")).toString());
         environment.put("RABBITMQ_CONF_ENV_FILE", "/dev/null");
         environment.put("RUNNING_UNDER_SYSTEMD", "true"); // makes the script exec the Erlang VM

@@ -71,7 +71,8 @@ public final class LinkConsumer {
         this.client = client;
         this.loop = links.queue.loop();
         this.rule = new ForwardingRule(
-                links, spec, client.node, client.skipped, () -> loop.send(client.loop, client.target::onExcludedByPath));
+                links, spec, client.node, client.skipped,
+                () -> loop.send(client.loop, client.target::onExcludedByPath));
         this.consumer = new QueueLoopTarget(this::onDispatched, this::revoke)
                 .newConsumer(links.queue, "link " + spec.link(), spec.filter(), client.connection);
         consumer.linkRule = rule;

@@ -681,9 +681,10 @@ public final class QueuePager implements PagedMessageExpiry {
             return;
         }
         List<RemovedPagedMessage> removed = new ArrayList<>(1);
-        ready.paged(level).remove(sequence, (location, share, headerBytes, bodyBytes, expires, message) ->
-                removed.add(new RemovedPagedMessage(level, location, share, headerBytes, bodyBytes, expires, null,
-                        charges.take(PagedIndex.position(location)))));
+        ready.paged(level).remove(sequence,
+                (location, share, headerBytes, bodyBytes, expires, message) -> removed
+                        .add(new RemovedPagedMessage(level, location, share, headerBytes, bodyBytes, expires, null,
+                                charges.take(PagedIndex.position(location)))));
         RemovedPagedMessage corrupt = removed.getFirst();
         ready.addPagedCount(-1);
         mapper.onRemoved(PagedIndex.position(corrupt.location), corrupt.bodyBytes, corrupt.expiresAtMillis);

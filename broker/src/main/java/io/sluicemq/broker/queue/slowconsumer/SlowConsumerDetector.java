@@ -269,7 +269,7 @@ public final class SlowConsumerDetector {
         boolean idle = isIdle(consumer) || consumer.isStopped();
         boolean eligible =
                 progress.started && !progress.idle && !idle && progress.wasBusy() && consumer.isLocal()
-                && consumers.isEligible(consumer) && !dequeue.isDeadLetterBacklogFull();
+                        && consumers.isEligible(consumer) && !dequeue.isDeadLetterBacklogFull();
         List<String> exceeded = eligible ? exceeded(consumer, lag) : List.of();
         boolean wasIdle = progress.idle || idle;
         progress.startPeriod(idle);

@@ -54,9 +54,9 @@ class NoisyNeighbourCampaignTest {
     @Order(1)
     @ParameterizedTest
     @CsvSource({"READY, AMQP091, 30000, 10, 0", "READY, AMQP10, 1000, 10000, 20", "FANNED_OUT, AMQP091, 2000, 10, 0",
-            "UNACKNOWLEDGED, AMQP091, 30000, 10, 0", "UNACKNOWLEDGED, AMQP10, 500, 60000, 0",
-            "REQUEUED, AMQP091, 500, 60000, 0", "UNCOMMITTED, AMQP091, 500, 60000, 0",
-            "SCHEDULED, AMQP10, 500, 60000, 0"})
+        "UNACKNOWLEDGED, AMQP091, 30000, 10, 0", "UNACKNOWLEDGED, AMQP10, 500, 60000, 0",
+        "REQUEUED, AMQP091, 500, 60000, 0", "UNCOMMITTED, AMQP091, 500, 60000, 0",
+        "SCHEDULED, AMQP10, 500, 60000, 0"})
     void shouldAccountForTheLiveHeap(MessageState state, ClientProtocol protocol, int count, int bodyBytes, int headers)
             throws Exception {
         new WorkloadRunner(TIMEOUT, TIMEOUT).run(broker, clients -> {

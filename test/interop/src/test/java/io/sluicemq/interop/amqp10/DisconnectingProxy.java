@@ -64,7 +64,7 @@ public final class DisconnectingProxy implements AutoCloseable {
         try (from; to) {
             byte[] buffer = new byte[16 * 1024];
             boolean discarding = false;
-            for (int length; (length = from.getInputStream().read(buffer)) >= 0; ) {
+            for (int length; (length = from.getInputStream().read(buffer)) >= 0;) {
                 discarding |= responses && discardingResponses;
                 if (!discarding) {
                     to.getOutputStream().write(buffer, 0, length);

@@ -22,7 +22,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Static and demand-forwarding bridges. */
 class BridgeTest extends LinkedBrokers {
 
-    private static final String LIMIT = "address-settings: [{match: '%s', max-size-messages: %d, address-full-policy: block}]\n";
+    private static final String LIMIT =
+            "address-settings: [{match: '%s', max-size-messages: %d, address-full-policy: block}]\n";
 
     /** The table of AMQ-3331. */
     @ParameterizedTest
@@ -93,7 +94,8 @@ class BridgeTest extends LinkedBrokers {
     @Test
     void shouldKeepTheOriginalFormOfALargeMessage() throws Exception {
         Node b = start("b", "").declare("from-a.q");
-        Node a = start("a", entry("bridges", b.port(), "queues: [q], forward: always, remote-address: 'from-a.{name}'"));
+        Node a = start("a",
+                entry("bridges", b.port(), "queues: [q], forward: always, remote-address: 'from-a.{name}'"));
         byte[] body = new byte[2 << 20];
         new Random(1).nextBytes(body);
         AMQP.BasicProperties properties = new AMQP.BasicProperties.Builder()

@@ -39,9 +39,11 @@ class LinkFailureTest extends LinkedBrokers {
         assertFails(a, valid.replace("amqp:", "amqps:"), LinkState.CONNECTING, "TLS");
         assertFails(a, valid.replace("password: guest", "password: wrong"), LinkState.REFUSED, "authentication failed");
         assertFails(a, valid.replace("user: guest", "user: app"), LinkState.REFUSED, "link: true");
-        assertFails(a, entry("bridges", b.port(), STATIC + ", remote-virtual-host: absent"), LinkState.REFUSED, "absent");
+        assertFails(a, entry("bridges", b.port(), STATIC + ", remote-virtual-host: absent"), LinkState.REFUSED,
+                "absent");
         assertFails(a, entry("bridges", a.port(), STATIC), LinkState.REFUSED, "to itself");
-        assertFails(a, entry("bridges", b.port(), STATIC + ", remote-address: /exchanges/x"), LinkState.REFUSED, "topics");
+        assertFails(a, entry("bridges", b.port(), STATIC + ", remote-address: /exchanges/x"), LinkState.REFUSED,
+                "topics");
 
         a.reload(valid.replace("urls: [", "urls: ['amqp://127.0.0.1:1', "));
         b.declare("q").consume("q", 10, true).awaitInOrder(5);

@@ -30,7 +30,8 @@ class LinkLimitsTest extends LinkedBrokers {
     @ParameterizedTest
     @ValueSource(strings = {"block", "fail"})
     void shouldSkipAMessageThatExceedsTheWholeQueue(String policy) throws Exception {
-        Node b = start("b", "address-settings: [{match: q, max-size-bytes: 64KiB, address-full-policy: " + policy + "}]");
+        Node b = start("b",
+                "address-settings: [{match: q, max-size-bytes: 64KiB, address-full-policy: " + policy + "}]");
         Node a = start("a", entry("bridges", b.declare("q").port(), STATIC));
         publishBytes(a, "q", 1, 100_000);
         a.publish("q", 0, 20);
@@ -53,7 +54,8 @@ class LinkLimitsTest extends LinkedBrokers {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void shouldNotPresettleForAQueueThatRejectsOverflow(boolean byPolicy) throws Exception {
-        Node b = start("b", byPolicy ? "address-settings: [{match: q, max-size-messages: 10, address-full-policy: fail}]" : "");
+        Node b = start("b",
+                byPolicy ? "address-settings: [{match: q, max-size-messages: 10, address-full-policy: fail}]" : "");
         b.channel.queueDeclare(
                 "q", true, false, false, byPolicy ? null : Map.of("x-max-length", 10, "x-overflow", "reject-publish"));
         Node a = start("a", entry("bridges", b.port(), STATIC + ", remote-dispatch-type: always-async"));

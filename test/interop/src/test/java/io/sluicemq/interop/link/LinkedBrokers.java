@@ -93,7 +93,8 @@ abstract class LinkedBrokers {
 
         private Node(String name, String yaml) throws Exception {
             file = Files.writeString(directory.resolve(name + ".yaml"), yaml);
-            broker = closing(SluiceMQ.builder().config(file).port(0).ioThreads(2).data(directory.resolve(name)).start());
+            broker = closing(
+                    SluiceMQ.builder().config(file).port(0).ioThreads(2).data(directory.resolve(name)).start());
             ConnectionFactory factory = new ConnectionFactory();
             factory.setHost("127.0.0.1");
             factory.setPort(port());
@@ -146,7 +147,8 @@ abstract class LinkedBrokers {
 
         Session jms() throws Exception {
             var connection =
-                    closing(new JmsConnectionFactory("guest", "guest", "amqp://127.0.0.1:" + port()).createConnection());
+                    closing(new JmsConnectionFactory("guest", "guest", "amqp://127.0.0.1:" + port())
+                            .createConnection());
             connection.start();
             return connection.createSession(Session.AUTO_ACKNOWLEDGE);
         }

@@ -113,7 +113,8 @@ public final class BrokerLinkEngine implements LinkAdmin {
         return allOf(steps);
     }
 
-    private static boolean isObsolete(String virtualHost, TopologyOperations.QueueSpec queue, List<LinkConfig> configs) {
+    private static boolean isObsolete(String virtualHost, TopologyOperations.QueueSpec queue,
+            List<LinkConfig> configs) {
         String link = LinkQueueSpec.linkOf(queue);
         return LinkEntry.nameOf(link).equals(link)
                 && configs.stream().noneMatch(config -> config.virtualHost().equals(virtualHost)
@@ -122,8 +123,8 @@ public final class BrokerLinkEngine implements LinkAdmin {
 
     private static boolean isRemoved(InDoubtMessages messages, List<LinkConfig> configs) {
         return LinkEntry.nameOf(messages.link()).equals(messages.link())
-                && configs.stream().noneMatch(config ->
-                        config.name().equals(messages.link()) && config.virtualHost().equals(messages.virtualHost()));
+                && configs.stream().noneMatch(config -> config.name().equals(messages.link())
+                        && config.virtualHost().equals(messages.virtualHost()));
     }
 
     /** Drains and closes all connections to other brokers. Call before the broker stops. */

@@ -48,7 +48,8 @@ final class LinkReports {
                     each -> new EntryKey(each.virtualHost(), each.link()), LinkedHashMap::new, Collectors.toList()));
             List<LinkStatus> all = new ArrayList<>();
             for (Snapshot each : snapshots) {
-                List<InDoubtMessages> own = byEntry.remove(new EntryKey(each.status().virtualHost(), each.entry().key()));
+                List<InDoubtMessages> own =
+                        byEntry.remove(new EntryKey(each.status().virtualHost(), each.entry().key()));
                 all.add(withInDoubt(each.status(), destinations(each), own == null ? List.of() : own));
             }
             byEntry.values().forEach(own -> all.add(withInDoubt(absentPeer(own.getFirst()), List.of(), own)));
@@ -109,9 +110,11 @@ final class LinkReports {
     private static LinkStatus withInDoubt(
             LinkStatus status, List<LinkStatus.Destination> destinations, List<InDoubtMessages> inDoubt) {
         Map<String, LinkStatus.Destination> outgoing = new TreeMap<>();
-        destinations.stream().filter(LinkStatus.Destination::outgoing).forEach(each -> outgoing.put(each.queue(), each));
+        destinations.stream().filter(LinkStatus.Destination::outgoing)
+                .forEach(each -> outgoing.put(each.queue(), each));
         for (InDoubtMessages each : inDoubt) {
-            LinkStatus.Destination known = outgoing.getOrDefault(each.queue(), withoutRoute(status, each.queue(), true));
+            LinkStatus.Destination known =
+                    outgoing.getOrDefault(each.queue(), withoutRoute(status, each.queue(), true));
             outgoing.put(each.queue(), new LinkStatus.Destination(
                     each.queue(), true, LinkState.IN_DOUBT, each.sinceMillis(), known.reasons(), known.messages(),
                     known.credit(), known.unsettled(), known.inDoubt() + each.messages()));
@@ -141,7 +144,8 @@ final class LinkReports {
 
     private static String describeUsage(AddressView view) {
         LimitsView limits = view.limits();
-        boolean byCount = limits.maxMessages() >= 0 && (view.usedMessages() >= limits.maxMessages() || limits.maxBytes() < 0);
+        boolean byCount =
+                limits.maxMessages() >= 0 && (view.usedMessages() >= limits.maxMessages() || limits.maxBytes() < 0);
         String usage = byCount
                 ? view.usedMessages() + " of " + limits.maxMessages() + " messages"
                 : view.usedBytes() + (limits.maxBytes() < 0 ? "" : " of " + limits.maxBytes()) + " bytes";
@@ -167,7 +171,8 @@ final class LinkReports {
         if (view.queues().stream().anyMatch(AddressView.QueueUsage::paused)) {
             return "an operator has paused the queue";
         }
-        List<AddressView.ConsumerUsage> all = view.queues().stream().flatMap(each -> each.consumers().stream()).toList();
+        List<AddressView.ConsumerUsage> all =
+                view.queues().stream().flatMap(each -> each.consumers().stream()).toList();
         if (all.isEmpty()) {
             return "the queue has no consumers";
         }

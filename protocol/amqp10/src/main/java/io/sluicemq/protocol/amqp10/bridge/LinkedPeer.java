@@ -390,14 +390,16 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
         } else if (!outgoing && topics.incoming(source, target) instanceof LinkQueueSpec linkQueue) {
             QueueRoute route = route(linkQueue, target, false);
             return route.accept(new RouteReceiver(route, null));
-        } else if (!entry.transfers(outgoing)
-                || queue.startsWith(LinkQueueSpec.PREFIX)
-                || outgoing != entry.onDemand()
-                || (entry.configuredHere() && !names.test(queue))) {
-            // The session of an outbound connection has all permissions, so only the entry restricts the peer.
-            throw Amqp10Exception.link(
-                    AmqpError.UNAUTHORIZED_ACCESS, entry.label() + " does not include queue '" + queue + "'");
-        }
+        } else
+            if (!entry.transfers(outgoing)
+                    || queue.startsWith(LinkQueueSpec.PREFIX)
+                    || outgoing != entry.onDemand()
+                    || (entry.configuredHere() && !names.test(queue))) {
+                        // The session of an outbound connection has all permissions, so only the entry restricts the peer.
+                        throw Amqp10Exception.link(
+                                AmqpError.UNAUTHORIZED_ACCESS,
+                                entry.label() + " does not include queue '" + queue + "'");
+                    }
         QueueRoute route = route(queue, outgoing ? target : source, outgoing);
         if (outgoing) {
             return route.accept(new RouteSender(route, RouteSender.Purpose.PULL));

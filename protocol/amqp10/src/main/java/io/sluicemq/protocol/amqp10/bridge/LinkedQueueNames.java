@@ -97,16 +97,18 @@ final class LinkedQueueNames implements Predicate<String> {
             if (p < pattern.length && pattern[p].equals("#")) {
                 retryPattern = ++p;
                 retryWord = w;
-            } else if (p < pattern.length && w < words.length
-                    && (pattern[p].equals("*") || pattern[p].equals(words[w]))) {
-                p++;
-                w++;
-            } else if (retryPattern >= 0 && retryWord < words.length) {
-                p = retryPattern;
-                w = ++retryWord;
-            } else {
-                return false;
-            }
+            } else
+                if (p < pattern.length && w < words.length
+                        && (pattern[p].equals("*") || pattern[p].equals(words[w]))) {
+                            p++;
+                            w++;
+                        } else
+                    if (retryPattern >= 0 && retryWord < words.length) {
+                        p = retryPattern;
+                        w = ++retryWord;
+                    } else {
+                        return false;
+                    }
         }
         return true;
     }

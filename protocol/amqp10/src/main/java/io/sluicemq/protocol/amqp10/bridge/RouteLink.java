@@ -95,7 +95,8 @@ abstract class RouteLink {
     /** Creates the local queue if both the peer's attach and {@code auto-create-queues} allow it, or fails. */
     final void createQueue(Attach remote) {
         LinkProperties properties = new LinkProperties(remote.getProperties());
-        if (properties.text(LinkProperties.CREATE) == null || !peer.environment().options().termini().autoCreateQueues()) {
+        if (properties.text(LinkProperties.CREATE) == null
+                || !peer.environment().options().termini().autoCreateQueues()) {
             fail(new ErrorCondition(AmqpError.NOT_FOUND, "no queue '" + route.queue() + "'"));
         } else if (properties.flag(LinkProperties.CREATE)) {
             peer.session().addresses().autoCreateQueue(route.queue(), request(created -> {}));

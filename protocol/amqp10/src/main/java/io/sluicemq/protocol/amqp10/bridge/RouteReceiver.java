@@ -66,7 +66,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
 
     /** The part of the interests to add to the flow frame that is being sent, or null. */
     private LinkProperties interestPart;
-    
+
     private QueueSpec declaration;
     private String selector;
     private boolean attachRequested;
@@ -91,7 +91,9 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         super(route);
         this.selectors = demand == null ? null : demand.selectors();
         this.capacity =
-                demand != null && route.linkQueue() == null && peer.entry().pullsExcessCapacity() ? new ExcessCapacityRule(demand.consumed()) : null;
+                demand != null && route.linkQueue() == null && peer.entry().pullsExcessCapacity()
+                        ? new ExcessCapacityRule(demand.consumed())
+                        : null;
         this.reporter = new WithheldCreditReporter(route, this::state, () -> link.blockedOn(), this::onReportChanged);
     }
 
@@ -166,31 +168,39 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         String id = new LinkProperties(remote.getProperties()).text(LinkProperties.STREAM);
         if (isStopping()) {
             link.close(error());
-        } else if (peer.isForeign() && selector != null
-                && new LinkProperties(remote.getSource().getFilter()).map().isEmpty()) {
-            fail(new ErrorCondition(
-                    AmqpError.NOT_IMPLEMENTED, "all local consumers have selectors, which the peer does not apply"));
-        } else if (stream != null) {
-            started = true;
-            lastNumber = stream.highWaterMark();
-            via = demandPath();
-            boolean toQueue = !resolveOnly && route.linkQueue() == null;
-            link.start(newAttach(Role.RECEIVER), PublishDestination.queue(toQueue ? route.queue() : null));
-            if (route.linkQueue() != null && !peer.isForeign()) {
-                interestWatch = peer.operations().watchInterests(route.linkQueue(), this::sendInterests);
-            }
-            schedule();
-        } else if (route.linkQueue() != null) {
-            peer.operations()
-                    .receivePublished(id, route.linkQueue(), this::onReplaced, request(opened -> stream = opened));
-        } else if (!resolveOnly && peer.session().checkPublishAccess("", route.queue()) instanceof BrokerError denied) {
-            fail(condition(denied));
-        } else if (selectors == null && !resolveOnly && !queueExists()) {
-            createQueue(remote);
-        } else {
-            peer.operations().receive(
-                    id, resolveOnly ? null : route.queue(), this::onReplaced, request(opened -> stream = opened));
-        }
+        } else
+            if (peer.isForeign() && selector != null
+                    && new LinkProperties(remote.getSource().getFilter()).map().isEmpty()) {
+                        fail(new ErrorCondition(
+                                AmqpError.NOT_IMPLEMENTED,
+                                "all local consumers have selectors, which the peer does not apply"));
+                    } else
+                if (stream != null) {
+                    started = true;
+                    lastNumber = stream.highWaterMark();
+                    via = demandPath();
+                    boolean toQueue = !resolveOnly && route.linkQueue() == null;
+                    link.start(newAttach(Role.RECEIVER), PublishDestination.queue(toQueue ? route.queue() : null));
+                    if (route.linkQueue() != null && !peer.isForeign()) {
+                        interestWatch = peer.operations().watchInterests(route.linkQueue(), this::sendInterests);
+                    }
+                    schedule();
+                } else if (route.linkQueue() != null) {
+                    peer.operations()
+                            .receivePublished(id, route.linkQueue(), this::onReplaced,
+                                    request(opened -> stream = opened));
+                } else
+                    if (!resolveOnly
+                            && peer.session().checkPublishAccess("", route.queue()) instanceof BrokerError denied) {
+                                fail(condition(denied));
+                            } else
+                        if (selectors == null && !resolveOnly && !queueExists()) {
+                            createQueue(remote);
+                        } else {
+                            peer.operations().receive(
+                                    id, resolveOnly ? null : route.queue(), this::onReplaced,
+                                    request(opened -> stream = opened));
+                        }
     }
 
     private void sendInterests(List<LinkInterest> interests) {

@@ -44,8 +44,8 @@ final class TopicRoutes {
                 peer.route(topics, address, true).setDemand(demand(false));
             }
             if (entry.transfers(false) && peer.isForeign()) {
-                peer.operations().watchInterests(topics, interests ->
-                        peer.route(topics, address, false).setDemand(demand(!interests.isEmpty())));
+                peer.operations().watchInterests(topics,
+                        interests -> peer.route(topics, address, false).setDemand(demand(!interests.isEmpty())));
             } else if (entry.transfers(false)) {
                 incoming.put(address, topics);
             }

@@ -50,7 +50,8 @@ public final class TerminusResolver {
         String address = requested.getAddress();
         if (address == null || address.isEmpty()) {
             callback.onSuccess(
-                    new AnonymousRelay(linkName, responseTarget(requested, null), destinations, client.connectionMemory()));
+                    new AnonymousRelay(linkName, responseTarget(requested, null), destinations,
+                            client.connectionMemory()));
             return;
         }
         destinations.resolve(address, kind, TerminusCallback.chain(callback, destination -> {

@@ -47,7 +47,8 @@ class ExcessCapacityRuleTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"100, 10, 5, 60, 25", "100, 10, 5, 61, 0", "100, 101, 0, 60, -60", "2, 0, 0, 1000, -998", "1, 0, 0, 0, 1"})
+    @CsvSource({"100, 10, 5, 60, 25", "100, 10, 5, 61, 0", "100, 101, 0, 60, -60", "2, 0, 0, 1000, -998",
+        "1, 0, 0, 0, 1"})
     void shouldGrantInBatchesAndRevokeASurplus(int target, int ready, int storing, int credit, int change) {
         assertThat(ExcessCapacityRule.creditChange(target, ready, storing, credit)).isEqualTo(change);
     }

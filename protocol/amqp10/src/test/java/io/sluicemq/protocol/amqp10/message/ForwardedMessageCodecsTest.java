@@ -28,7 +28,8 @@ class ForwardedMessageCodecsTest {
         int properties = out.section(MessageSectionCode.PROPERTIES).open(Amqp10TypeCode.LIST_32);
         out.string("id").binary(new byte[] {'u'}).string("to").close(properties, 3);
         out.section(MessageSectionCode.AMQP_VALUE).string("body");
-        return parse(Arrays.copyOf(out.bytes(), out.length())).toMessage("e", "k", null, 0).forwarded(List.of(), DEATHS);
+        return parse(Arrays.copyOf(out.bytes(), out.length())).toMessage("e", "k", null, 0).forwarded(List.of(),
+                DEATHS);
     }
 
     private static Amqp10MessageParser parse(byte[] bytes) throws MalformedMessageException {
@@ -81,6 +82,7 @@ class ForwardedMessageCodecsTest {
         assertThat(parsed.userId()).isNull();
         assertThat(parsed.to()).isEqualTo("to");
         assertThat(new String(encoded(), StandardCharsets.ISO_8859_1)).contains("x-kept").doesNotContain("reserved");
-        assertThat(ForeignMessageCodec.decode(parsed, "", "q", "other", 0).path()).containsExactly("a:/", "b:x,y", "other");
+        assertThat(ForeignMessageCodec.decode(parsed, "", "q", "other", 0).path()).containsExactly("a:/", "b:x,y",
+                "other");
     }
 }

@@ -19,8 +19,10 @@ class SubscriptionNameProperties {
             @ForAll @Chars({':', '%', '2', '5', 'a'}) @StringLength(max = 4) String otherName) {
         boolean same = container.equals(otherContainer) && name.equals(otherName);
         assertThat(
-                SubscriptionQueueName.durable(container, name).equals(SubscriptionQueueName.durable(otherContainer, otherName)))
+                SubscriptionQueueName.durable(container, name)
+                        .equals(SubscriptionQueueName.durable(otherContainer, otherName)))
                 .isEqualTo(same);
-        assertThat(SubscriptionQueueName.durable(container, name)).isNotEqualTo(SubscriptionQueueName.durable(null, otherName));
+        assertThat(SubscriptionQueueName.durable(container, name))
+                .isNotEqualTo(SubscriptionQueueName.durable(null, otherName));
     }
 }
