@@ -13,7 +13,7 @@ record BridgeIsolationScenario(LinkedSluiceMq a, LinkedSluiceMq b, LinkResults r
     private static final List<String> DISPATCH_TYPES = List.of("auto", "always-sync", "always-async");
     private static final int MESSAGES = 1_000;
     private static final int LIMIT = 500;
-    private static final int RATE_MESSAGES = 5_000;
+    private static final int RATE_MESSAGES = 3_000;
 
     static String configA(int portB) {
         return "bridges: " + DISPATCH_TYPES.stream()

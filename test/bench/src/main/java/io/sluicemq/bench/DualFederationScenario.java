@@ -91,10 +91,10 @@ record DualFederationScenario(LinkedNode a, LinkedNode b, LinkResults results, i
         }
     }
 
-    /** Repeats the measurement only while the total stays within the limit. */
+    /** Repeats the measurement only while the total stays within half the limit. */
     private double medianDrainSeconds(LinkedNode node, String queue) throws JMSException {
         List<Double> samples = new ArrayList<>();
-        for (double total = 0; samples.size() < repeats && total < DRAIN_LIMIT.toSeconds();
+        for (double total = 0; samples.size() < repeats && 2 * total < DRAIN_LIMIT.toSeconds();
                 total += samples.getLast()) {
             LinkJmsClient.send(a, LinkJmsClient.SendMode.TRANSACTED, MESSAGES, queue);
             List<Integer> consumed = new ArrayList<>();

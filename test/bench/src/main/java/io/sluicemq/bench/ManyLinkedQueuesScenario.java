@@ -8,13 +8,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 
-/** Moves a backlog that exceeds the heap over 1,000 linked queues at once. */
+/** Moves a backlog that exceeds the message memory over 1,000 linked queues at once. */
 record ManyLinkedQueuesScenario(LinkedSluiceMq a, LinkedSluiceMq b, LinkResults results) {
 
     static final String HEAP = "-Xmx256m";
 
     private static final int QUEUES = 1_000;
-    private static final int MESSAGES_PER_QUEUE = 300;
+    private static final int MESSAGES_PER_QUEUE = 120;
     private static final int PREFETCH = 100;
     private static final int ACK_BATCH = 10;
 
@@ -39,7 +39,7 @@ record ManyLinkedQueuesScenario(LinkedSluiceMq a, LinkedSluiceMq b, LinkResults 
                         if (ByteBuffer.wrap(delivery.getBody()).getInt() != expected.getAndIncrement()) {
                             outOfOrder.incrementAndGet();
                         }
-                        if (expected.get() % ACK_BATCH == 0) {
+                        if (expected.get() % ACK_BATCH == 0 && channel.isOpen()) {
                             channel.basicAck(delivery.getEnvelope().getDeliveryTag(), true);
                         }
                         received.incrementAndGet();

@@ -130,7 +130,7 @@ final class LinkFaultProxy implements AutoCloseable {
             }
             if (!halfOpen) {
                 close();
-            } else if (direction == toTarget) {
+            } else if (direction.equals(toTarget)) {
                 released.join();
                 close();
             }
