@@ -90,12 +90,12 @@ public final class OverflowPolicyHandler {
     }
 
     private BrokerError rejection(int messages, long bodyBytes) {
-        return limit.rejects()
-                && limit.isExceededBy(
-                        ready.size() + scheduled.size() + (long) messages,
-                        pending.bodyBytes() + scheduled.bodyBytes() + bodyBytes)
-                                ? limit.error()
-                                : null;
+        if (!limit.rejects()) {
+            return null;
+        }
+        long total = ready.size() + scheduled.size() + (long) messages;
+        long totalBytes = pending.bodyBytes() + scheduled.bodyBytes() + bodyBytes;
+        return limit.isExceededBy(total, totalBytes) ? limit.error(total) : null;
     }
 
     /** Sets capacity aside for a transaction; returns the error, or null on success. */

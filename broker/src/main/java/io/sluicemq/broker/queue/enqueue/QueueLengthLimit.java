@@ -43,8 +43,9 @@ public final class QueueLengthLimit {
         promisedBodyBytes -= bodyBytes(messages);
     }
 
-    BrokerError error() {
-        boolean byCount = maxMessages != QueueOptions.NONE;
+    /** Names the limit that a queue with this many messages exceeds. */
+    BrokerError error(long messages) {
+        boolean byCount = maxMessages != QueueOptions.NONE && messages + promisedMessages > maxMessages;
         return new BrokerError.LimitReached(
                 byCount ? "messages in queue" : "bytes in queue", queue, virtualHost,
                 byCount ? maxMessages : maxBodyBytes);
