@@ -3,7 +3,6 @@ package io.sluicemq.api.link;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.base.LoopOwned;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,8 +24,8 @@ public interface LinkConsumerHandle extends ConsumerHandle {
      */
     void resolve(long highWaterMark, Callback<@Nullable Void> callback);
 
-    /** Replaces {@link LinkConsumerSpec#via}; an empty list withdraws the demand. */
-    void demand(List<String> via);
+    /** Withdraws or restores the demand of {@link LinkConsumerSpec#sources}. */
+    void demand(boolean active);
 
     /**
      * Cancels the consumer and waits until its settlements are durable. The result is true if nothing is in doubt, so

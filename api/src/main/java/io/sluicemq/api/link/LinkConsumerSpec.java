@@ -9,9 +9,8 @@ import org.jspecify.annotations.Nullable;
  * exclusivity, the slow-consumer policy and delivery limits. Its deliveries are never pre-settled.
  *
  * @param link identifies the bridge or federation on this broker, across restarts
- * @param via the nodes that the demand came through, including the peer; empty to forward without demand
- * @param mayReturn whether the peer has a consumer for every message that passes the filter. If so, it also receives
- *     the messages that nothing else here can take, regardless of their path.
+ * @param sources the peer's demand, whose paths end with the peer; empty to forward without demand. Unless its
+ *     selectors are unknown, the peer also receives the messages that nothing else here can take, whatever their path.
  * @param maxMessageBytes the limit on header plus body; a larger message is treated as rejected
  * @param numbered whether journaled messages are forwarded exactly once; see {@link LinkConsumerHandle#resolve}
  */
@@ -19,9 +18,8 @@ public record LinkConsumerSpec(
         String queue,
         String link,
         String peerNode,
-        List<String> via,
+        List<DemandSource> sources,
         int maxHops,
-        boolean mayReturn,
         @Nullable MessageFilter filter,
         long maxMessageBytes,
         boolean numbered) {}

@@ -15,7 +15,7 @@ public record QueueWatchSpec(Predicate<String> names, String peerNode, int maxHo
     public enum Detail {
         /** Only the creation and deletion of the queue. */
         EXISTENCE,
-        /** Also changes of {@code hasDemand}, {@code selectors} and {@code via}. */
+        /** Also changes of {@link QueueDemand#sources}. */
         CONSUMERS,
         /** Every change of the {@link QueueDemand} while there is demand. */
         CAPACITY

@@ -12,7 +12,6 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.link.LinkConsumer;
-import java.util.List;
 import java.util.function.Consumer;
 
 /** A link consumer's handle on the session's loop; forwards each call to the queue's loop. */
@@ -69,9 +68,8 @@ final class LinkConsumerProxy implements LinkConsumerHandle, SessionLinkOperatio
     }
 
     @Override
-    public void demand(List<String> via) {
-        List<String> copy = List.copyOf(via);
-        proxy.run(loop, () -> consumer.demand(copy));
+    public void demand(boolean active) {
+        proxy.run(loop, () -> consumer.demand(active));
     }
 
     @Override

@@ -6,6 +6,7 @@ import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.link.DemandSource;
 import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.link.QueueDemand;
@@ -62,8 +63,10 @@ class LinkDemandTest {
     private final String node = broker.engine.brokerId() + ":/";
 
     private TestLinkConsumer link(String peer, int maxHops, int credit, String... via) {
+        List<DemandSource> sources =
+                via.length == 0 ? List.of() : List.of(new DemandSource(DemandSource.ALL, List.of(via)));
         return new TestLinkConsumer(
-                client, new LinkConsumerSpec("q", peer, peer, List.of(via), maxHops, true, null, 1000, false), credit);
+                client, new LinkConsumerSpec("q", peer, peer, sources, maxHops, null, 1000, false), credit);
     }
 
     private void publish(String text, String... path) {
@@ -99,11 +102,11 @@ class LinkDemandTest {
         RecordingWatch capacity = new RecordingWatch("b", 1, Detail.CAPACITY);
         RecordingWatch consumers = new RecordingWatch("c", 1, Detail.CONSUMERS);
         client.consumes("q", 2);
-        assertThat(capacity.demand()).isEqualTo(new QueueDemand(false, true, List.of(), List.of(), 2, 0, 0, 1));
+        assertThat(capacity.demand()).isEqualTo(new QueueDemand(false, List.of(DemandSource.LOCAL), 2, 0, 0, 1));
 
         List.of("a", "b", "c").forEach(this::publish);
 
-        assertThat(capacity.demand()).isEqualTo(new QueueDemand(false, true, List.of(), List.of(), 0, 2, 1, 1));
+        assertThat(capacity.demand()).isEqualTo(new QueueDemand(false, List.of(DemandSource.LOCAL), 0, 2, 1, 1));
         assertThat(consumers.events).isEqualTo(2);
     }
 
@@ -118,7 +121,7 @@ class LinkDemandTest {
         select("blue", false);
         publish("green");
 
-        assertThat(watch.demand().selectors()).containsExactly("blue", "red");
+        assertThat(watch.demand().sources()).extracting(DemandSource::selector).containsExactly("blue", "red");
         assertThat(watch.demand().ready()).isZero();
     }
 
@@ -145,11 +148,23 @@ class LinkDemandTest {
         TestLinkConsumer link = link("c", 2, 5, "c");
         RecordingWatch onward = new RecordingWatch("a", 2, Detail.CONSUMERS);
 
-        assertThat(onward.demand().via()).containsExactly("c");
+        assertThat(onward.demand().sources()).containsExactly(DemandSource.LOCAL.from("c"));
         assertThat(new RecordingWatch("a", 1, Detail.CONSUMERS).demand().hasDemand()).isFalse();
         assertThat(new RecordingWatch("c", 9, Detail.CONSUMERS).demand().hasDemand()).isFalse();
-        client.does(() -> link.handle.demand(List.of()));
+        client.does(() -> link.handle.demand(false));
         assertThat(onward.demand().hasDemand()).isFalse();
+    }
+
+    @Test
+    void shouldApplyTheHopLimitAndPathToEachSelector() {
+        client.declares("q", Map.of());
+        DemandSource near = new DemandSource("red", List.of("c"));
+        DemandSource far = new DemandSource(DemandSource.ALL, List.of("a", "c"));
+        new TestLinkConsumer(client, new LinkConsumerSpec("q", "c", "c", List.of(far, near), 9, null, 1000, false), 1);
+
+        assertThat(new RecordingWatch("a", 9, Detail.CONSUMERS).demand().sources()).containsExactly(near);
+        assertThat(new RecordingWatch("d", 2, Detail.CONSUMERS).demand().sources()).containsExactly(near);
+        assertThat(new RecordingWatch("d", 3, Detail.CONSUMERS).demand().sources()).containsExactly(far, near);
     }
 
     @ParameterizedTest

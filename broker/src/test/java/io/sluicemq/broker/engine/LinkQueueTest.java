@@ -50,7 +50,7 @@ class LinkQueueTest {
 
         update(client, null).result();
         TestLinkConsumer link = new TestLinkConsumer(
-                client, new LinkConsumerSpec(SPEC.queue(), "link", "b", List.of(), 2, false, null, 1000, false), 1);
+                client, new LinkConsumerSpec(SPEC.queue(), "link", "b", List.of(), 2, null, 1000, false), 1);
 
         assertThat(link.texts()).containsExactly("wanted");
         assertThat(client.depth(SPEC.queue())).isZero();

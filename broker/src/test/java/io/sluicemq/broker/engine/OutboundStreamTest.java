@@ -137,7 +137,7 @@ class OutboundStreamTest {
         attach(0, 1);
         crash(false);
         TestLinkConsumer other = new TestLinkConsumer(
-                client, new LinkConsumerSpec("q", "other", "c", List.of(), 1, false, null, 1000, true), 1);
+                client, new LinkConsumerSpec("q", "other", "c", List.of(), 1, null, 1000, true), 1);
 
         other.resolves(100).result();
 

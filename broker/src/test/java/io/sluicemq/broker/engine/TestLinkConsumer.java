@@ -30,7 +30,7 @@ final class TestLinkConsumer extends TestConsumer implements LinkConsumerTarget 
     /** Creates an unresolved consumer of queue {@code q} for messages of up to 1,000 bytes. */
     static TestLinkConsumer numbered(TestClient client, String peer, int credit) {
         return new TestLinkConsumer(
-                client, new LinkConsumerSpec("q", "link", peer, List.of(), 1, false, null, 1000, true), credit);
+                client, new LinkConsumerSpec("q", "link", peer, List.of(), 1, null, 1000, true), credit);
     }
 
     RecordingCallback<Void> resolves(long mark) {

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.link;
 
+import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.link.DemandSource;
 import io.sluicemq.api.link.QueueDemand;
 import io.sluicemq.api.link.QueueWatchSpec;
 import io.sluicemq.api.link.QueueWatchSpec.Detail;
@@ -12,8 +14,8 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
-import java.util.TreeSet;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 
 /** Reports a queue's demand to its watchers at the end of each iteration in which it changed. */
@@ -124,7 +126,7 @@ public final class DemandTracker {
         lastMessageBytes = entry.windowBytes();
         for (int i = 0; i < watches.size(); i++) {
             WatchState watch = watches.get(i);
-            watch.consumed += via(entry.consumer, watch.spec) == null ? 0 : 1;
+            watch.consumed += isDemand(entry.consumer, watch.spec) ? 1 : 0;
         }
         onChanged();
     }
@@ -157,53 +159,59 @@ public final class DemandTracker {
         if (detail == Detail.CAPACITY && now.hasDemand()) {
             return !before.equals(now);
         }
-        return before.hasDemand() != now.hasDemand()
-                || !before.selectors().equals(now.selectors())
-                || !before.via().equals(now.via());
+        return !before.sources().equals(now.sources());
     }
 
-    /** Returns the nodes that a consumer's demand came through, or null if it does not count for this watch. */
-    private static List<String> via(QueueConsumer consumer, QueueWatchSpec spec) {
-        if (consumer.linkRule instanceof ForwardingRule rule) {
-            List<String> via = rule.via;
-            return via.isEmpty() || via.size() >= spec.maxHops() || via.contains(spec.peerNode()) ? null : via;
+    /** Returns whether a consumer counts for a watch. */
+    private static boolean isDemand(QueueConsumer consumer, QueueWatchSpec spec) {
+        if (!(consumer.linkRule instanceof ForwardingRule rule)) {
+            return !consumer.browses();
         }
-        return consumer.browses() ? null : List.of();
+        for (DemandSource source : rule.sources) {
+            if (source.mayReach(spec.peerNode(), spec.maxHops())) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static List<DemandSource> sourcesOf(QueueConsumer consumer) {
+        if (consumer.linkRule instanceof ForwardingRule rule) {
+            return rule.sources;
+        }
+        MessageFilter filter = consumer.spec().filter();
+        return List.of(filter == null ? DemandSource.LOCAL : new DemandSource(filter.text(), List.of()));
     }
 
     private boolean hasDemand(QueueWatchSpec spec) {
-        return gets.isActive() || consumers.all().stream().anyMatch(consumer -> via(consumer, spec) != null);
+        return gets.isActive() || consumers.all().stream().anyMatch(consumer -> isDemand(consumer, spec));
     }
 
     private QueueDemand measure(WatchState watch, int upstreams) {
-        boolean takesAll = gets.isActive();
-        List<String> nearest = takesAll ? List.of() : null;
-        long free = takesAll || drains.isActive() ? 1 : 0;
-        long candidates = takesAll ? ready.size() : 0;
-        Set<String> selectors = new TreeSet<>();
+        boolean polled = gets.isActive();
+        long free = polled || drains.isActive() ? 1 : 0;
+        long candidates = polled ? ready.size() : 0;
+        Map<String, DemandSource> sources = new TreeMap<>();
+        if (polled) {
+            sources.put(DemandSource.ALL, DemandSource.LOCAL);
+        }
         for (QueueConsumer consumer : consumers.all()) {
-            List<String> via = via(consumer, watch.spec);
-            if (via == null || !consumers.isEligible(consumer)) {
+            if (!isDemand(consumer, watch.spec) || !consumers.isEligible(consumer)) {
                 continue;
             }
-            nearest = nearest == null || via.size() < nearest.size() ? via : nearest;
             free += consumer.freeCredit(lastMessageBytes);
             candidates = Math.max(candidates, unexamined(consumer));
-            if (consumer.spec().filter() == null) {
-                takesAll = true;
-            } else {
-                selectors.add(consumer.spec().filter().text());
+            for (DemandSource source : sourcesOf(consumer)) {
+                if (source.mayReach(watch.spec.peerNode(), watch.spec.maxHops())) {
+                    sources.merge(source.selector(), source, DemandSource::nearer);
+                }
             }
         }
-        return new QueueDemand(
-                durable,
-                nearest != null,
-                takesAll ? List.of() : List.copyOf(selectors),
-                nearest == null ? List.of() : nearest,
-                free,
-                watch.consumed,
-                candidates,
-                upstreams);
+        if (sources.get(DemandSource.ALL) instanceof DemandSource all) {
+            // A selector matters only if it reaches further than the demand for all messages.
+            sources.values().removeIf(each -> !each.takesAll() && each.via().size() >= all.via().size());
+        }
+        return new QueueDemand(durable, List.copyOf(sources.values()), free, watch.consumed, candidates, upstreams);
     }
 
     /** Returns an upper bound of the ready messages that match a consumer. */

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue.link;
 
 import io.sluicemq.api.Message;
+import io.sluicemq.api.link.DemandSource;
 import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
@@ -28,8 +29,10 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     private final LongHashSet skipped;
     private final Runnable onExcluded;
 
-    /** The nodes that the link's demand came through; empty if it has none. */
-    List<String> via;
+    /** Whether the peer has a consumer for every message that passes the link's filter. */
+    private final boolean mayReturn;
+    /** The link's demand; empty if it has none. */
+    List<DemandSource> sources;
 
     /** Whether a message was excluded for its path since the last scan began. */
     boolean excludedByPath;
@@ -40,7 +43,9 @@ final class ForwardingRule implements Predicate<QueueEntry> {
         this.newPath = List.of(node);
         this.skipped = skipped;
         this.onExcluded = onExcluded;
-        this.via = spec.via();
+        this.sources = spec.sources();
+        this.mayReturn = sources.stream().anyMatch(DemandSource::takesAll)
+                || sources.stream().allMatch(DemandSource::hasSelector);
     }
 
     @Override
@@ -48,7 +53,7 @@ final class ForwardingRule implements Predicate<QueueEntry> {
         if (isSkipped(entry)) {
             return false;
         }
-        if (allowsPath(entry.message) || spec.mayReturn() && !via.isEmpty() && isStranded(entry)) {
+        if (allowsPath(entry.message) || mayReturn && !sources.isEmpty() && isStranded(entry)) {
             return true;
         }
         if (!excludedByPath) {
@@ -70,7 +75,7 @@ final class ForwardingRule implements Predicate<QueueEntry> {
         }
         for (QueueConsumer other : links.consumers.all()) {
             boolean candidate = other.linkRule instanceof ForwardingRule rule
-                    ? !rule.via.isEmpty() && rule.allowsPath(entry.message)
+                    ? !rule.sources.isEmpty() && rule.allowsPath(entry.message)
                     : other.isLocal() && links.consumers.isEligible(other);
             if (candidate && other.matches(entry)) {
                 return false;

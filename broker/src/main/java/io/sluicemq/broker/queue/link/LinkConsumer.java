@@ -107,8 +107,8 @@ public final class LinkConsumer {
         consumer.pause(spec.numbered() && !resolved ? ConsumerHandle.PauseReason.REQUESTED : pause);
     }
 
-    public void demand(List<String> via) {
-        rule.via = via;
+    public void demand(boolean active) {
+        rule.sources = active ? spec.sources() : List.of();
         links.rescan();
     }
 

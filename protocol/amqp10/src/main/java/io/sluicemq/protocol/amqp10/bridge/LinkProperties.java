@@ -26,14 +26,10 @@ record LinkProperties(Map<Symbol, Object> map) {
     /** First attach: the peer may create a missing queue. The value says whether that queue is durable. */
     static final Symbol CREATE = key("create-durable");
 
-    /** Receiver's attach: the selector. */
-    static final Symbol SELECTOR = key("selector");
-
-    /** Receiver's attach: its consumers accept every message that passes the selector. */
-    static final Symbol MAY_RETURN = key("may-return");
-
-    /** Receiver's attach and flow: the nodes that the demand came through; empty without demand. */
-    static final Symbol VIA = key("via");
+    /** Receiver's attach: its demand; see {@link DemandCodec}. */
+    static final Symbol SOURCES = key("sources");
+    /** Receiver's flow: whether that demand still exists. */
+    static final Symbol DEMAND = key("demand");
 
     /** Receiver's flow: the stream's high-water mark when the link was attached. */
     static final Symbol MARK = key("mark");

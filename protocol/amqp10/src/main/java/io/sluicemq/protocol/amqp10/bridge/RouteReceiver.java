@@ -3,7 +3,9 @@ package io.sluicemq.protocol.amqp10.bridge;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.link.DemandSource;
 import io.sluicemq.api.link.InboundStream;
 import io.sluicemq.api.link.LinkInterest;
 import io.sluicemq.api.link.LinkOperations;
@@ -15,7 +17,6 @@ import io.sluicemq.protocol.amqp10.message.ForeignMessageCodec;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
 import io.sluicemq.protocol.amqp10.peer.PeerReceiver;
 import io.sluicemq.protocol.amqp10.terminus.PublishDestination;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -52,8 +53,8 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     private static final UnsignedLong SELECTOR_DESCRIPTOR = UnsignedLong.valueOf(0x0000468C_00000004L);
     private static final long UNSET = Long.MIN_VALUE;
 
-    /** The consumers' selectors when the link was attached; null if the peer initiated it. */
-    private final List<String> selectors;
+    /** The demand when the link was attached; null if the peer initiated it. */
+    private final List<DemandSource> sources;
     private final ExcessCapacityRule capacity;
     private final WithheldCreditReporter reporter;
     private final LinkTimer linger = new LinkTimer(loop);
@@ -68,6 +69,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     private LinkProperties interestPart;
 
     private QueueSpec declaration;
+    /** The selector that was sent to another product, or null. */
     private String selector;
     private boolean attachRequested;
     private boolean started;
@@ -75,7 +77,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     private boolean senderFinished;
     /** Set after a refusal. Storing a later message would raise the high-water mark above the refused one. */
     private boolean refusing;
-    private List<String> via = List.of();
+    private boolean demandReported;
     private List<String> lastPath = List.of();
     private long lastNumber;
     private long received;
@@ -89,7 +91,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     /** @param demand null if the peer initiates the link */
     RouteReceiver(QueueRoute route, QueueDemand demand) {
         super(route);
-        this.selectors = demand == null ? null : demand.selectors();
+        this.sources = demand == null ? null : demand.sources();
         this.capacity =
                 demand != null && route.linkQueue() == null && peer.entry().pullsExcessCapacity()
                         ? new ExcessCapacityRule(demand.consumed())
@@ -127,19 +129,16 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
 
     private Attach attachRequest() {
         Attach attach = newAttach(Role.RECEIVER);
-        selector = anyOfSelectors();
-        if (selector != null && !LinkProperties.fits(selector, peer.connection().maxFrameBytes())) {
-            selector = null;
-        }
+        List<DemandSource> requested =
+                DemandCodec.limit(sources, peer::compileSelector, peer.connection().maxFrameBytes());
         if (!peer.isForeign()) {
             return attach.setProperties(new LinkProperties()
-                    .put(LinkProperties.SELECTOR, selector)
+                    .putList(LinkProperties.SOURCES, DemandCodec.encode(requested))
                     .put(LinkProperties.CREATE, mayCreateSource() ? true : null)
-                    .put(LinkProperties.MAY_RETURN, selector != null || selectors.isEmpty())
-                    .putList(LinkProperties.VIA, demandPath())
                     .map());
         }
-        if (selector != null) {
+        if (DemandCodec.filter(requested, peer::compileSelector) instanceof MessageFilter filter) {
+            selector = filter.text();
             attach.getSource().setFilter(Map.of(SELECTOR_KEY, new UnknownDescribedType(SELECTOR_DESCRIPTOR, selector)));
         }
         return attach.setProperties(peer.dialect().lowPriority());
@@ -151,56 +150,38 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
                 && (declaration.arguments().isEmpty() || declaration.arguments().containsKey(QueueSpec.AUTO_CREATED));
     }
 
-    /** Returns null to receive all messages. */
-    private String anyOfSelectors() {
-        if (selectors.size() <= 1) {
-            return selectors.isEmpty() ? null : selectors.getFirst();
-        }
-        try {
-            return peer.compileSelector("(" + String.join(") OR (", selectors) + ")").text();
-        } catch (IllegalArgumentException tooLong) {
-            return null;
-        }
-    }
-
     private void open() {
         boolean resolveOnly = route.isResolveOnly();
         String id = new LinkProperties(remote.getProperties()).text(LinkProperties.STREAM);
         if (isStopping()) {
             link.close(error());
-        } else
-            if (peer.isForeign() && selector != null
-                    && new LinkProperties(remote.getSource().getFilter()).map().isEmpty()) {
-                        fail(new ErrorCondition(
-                                AmqpError.NOT_IMPLEMENTED,
-                                "all local consumers have selectors, which the peer does not apply"));
-                    } else
-                if (stream != null) {
-                    started = true;
-                    lastNumber = stream.highWaterMark();
-                    via = demandPath();
-                    boolean toQueue = !resolveOnly && route.linkQueue() == null;
-                    link.start(newAttach(Role.RECEIVER), PublishDestination.queue(toQueue ? route.queue() : null));
-                    if (route.linkQueue() != null && !peer.isForeign()) {
-                        interestWatch = peer.operations().watchInterests(route.linkQueue(), this::sendInterests);
-                    }
-                    schedule();
-                } else if (route.linkQueue() != null) {
-                    peer.operations()
-                            .receivePublished(id, route.linkQueue(), this::onReplaced,
-                                    request(opened -> stream = opened));
-                } else
-                    if (!resolveOnly
-                            && peer.session().checkPublishAccess("", route.queue()) instanceof BrokerError denied) {
-                                fail(condition(denied));
-                            } else
-                        if (selectors == null && !resolveOnly && !queueExists()) {
-                            createQueue(remote);
-                        } else {
-                            peer.operations().receive(
-                                    id, resolveOnly ? null : route.queue(), this::onReplaced,
-                                    request(opened -> stream = opened));
-                        }
+        } else if (peerIgnoresSelector()) {
+            fail(new ErrorCondition(
+                    AmqpError.NOT_IMPLEMENTED, "all local consumers have selectors, which the peer does not apply"));
+        } else if (stream != null) {
+            started = true;
+            lastNumber = stream.highWaterMark();
+            boolean toQueue = !resolveOnly && route.linkQueue() == null;
+            link.start(newAttach(Role.RECEIVER), PublishDestination.queue(toQueue ? route.queue() : null));
+            if (route.linkQueue() != null && !peer.isForeign()) {
+                interestWatch = peer.operations().watchInterests(route.linkQueue(), this::sendInterests);
+            }
+            schedule();
+        } else if (route.linkQueue() != null) {
+            peer.operations()
+                    .receivePublished(id, route.linkQueue(), this::onReplaced, request(opened -> stream = opened));
+        } else if (!resolveOnly && peer.session().checkPublishAccess("", route.queue()) instanceof BrokerError denied) {
+            fail(condition(denied));
+        } else if (sources == null && !resolveOnly && !queueExists()) {
+            createQueue(remote);
+        } else {
+            peer.operations().receive(
+                    id, resolveOnly ? null : route.queue(), this::onReplaced, request(opened -> stream = opened));
+        }
+    }
+
+    private boolean peerIgnoresSelector() {
+        return selector != null && new LinkProperties(remote.getSource().getFilter()).map().isEmpty();
     }
 
     private void sendInterests(List<LinkInterest> interests) {
@@ -220,26 +201,21 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
 
     // ---- demand and credit
 
-    private List<String> demandPath() {
-        if (selectors == null || !route.hasDemand()) {
-            return List.of();
-        }
-        List<String> path = new ArrayList<>(route.demand().via());
-        path.add(peer.operations().nodeId());
-        return path;
+    private boolean hasDemand() {
+        return sources != null && route.hasDemand();
     }
 
     private boolean wantsMessages() {
-        return !isStopping() && !route.isResolveOnly() && (selectors == null || route.hasDemand());
+        return !isStopping() && !route.isResolveOnly() && (sources == null || route.hasDemand());
     }
 
     private void followDemand() {
-        if (selectors == null || isStopping()) {
+        if (sources == null || isStopping()) {
             return;
         }
         if (!route.hasDemand()) {
             linger.start(LINGER_NANOS, this::stop);
-        } else if (route.demand().selectors().equals(selectors)) {
+        } else if (route.demand().sources().equals(sources)) {
             linger.cancel();
         } else {
             stop();
@@ -261,10 +237,8 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             }
         }
         target = (int) Math.min(wanted, peer.entry().policy().prefetchSize());
-        List<String> previous = via;
-        via = demandPath();
         link.updateCredit();
-        if (!peer.isForeign() && (!via.equals(previous) || isStopping() != stopSent)) {
+        if (!peer.isForeign() && (hasDemand() != demandReported || isStopping() != stopSent)) {
             link.sendFlow();
         }
         if (!isStopping()) {
@@ -319,10 +293,11 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         if (peer.isForeign()) {
             return;
         }
+        demandReported = hasDemand();
         LinkProperties properties = new LinkProperties()
                 .put(LinkProperties.MARK, stream.highWaterMark())
                 .put(LinkProperties.MAY_REJECT, stream.mayReject() ? true : null)
-                .putList(LinkProperties.VIA, via);
+                .put(LinkProperties.DEMAND, demandReported);
         reporter.write(properties);
         if (interestPart != null) {
             properties.map().putAll(interestPart.map());

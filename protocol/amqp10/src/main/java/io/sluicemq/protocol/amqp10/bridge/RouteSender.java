@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10.bridge;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.link.DemandSource;
 import io.sluicemq.api.link.LinkConsumerHandle;
 import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.api.link.LinkConsumerTarget;
@@ -81,7 +82,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
     private boolean nothingInDoubt;
     private boolean peerMayReject;
     private long mark = NO_MARK;
-    private List<String> via = List.of();
+    private boolean hasDemand;
     private LinkState remoteState;
     private List<String> remoteReasons = List.of();
     private List<String> flowingReasons = List.of();
@@ -164,18 +165,18 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
 
     private void subscribe() {
         LinkProperties request = new LinkProperties(purpose == Purpose.PULL ? remote.getProperties() : null);
-        String selector = request.text(LinkProperties.SELECTOR);
+        List<DemandSource> sources = DemandCodec.decode(request.list(LinkProperties.SOURCES), peer.node());
         MessageFilter filter;
         try {
-            filter = selector == null ? null : peer.compileSelector(selector);
+            filter = DemandCodec.filter(sources, peer::compileSelector);
         } catch (IllegalArgumentException e) {
             fail(new ErrorCondition(AmqpError.INVALID_FIELD, "invalid selector: " + e.getMessage()));
             return;
         }
-        via = request.list(LinkProperties.VIA);
+        hasDemand = !sources.isEmpty();
         LinkConsumerSpec spec = new LinkConsumerSpec(
-                route.queue(), peer.entry().key(), peer.node(), via, peer.entry().policy().maxHops(),
-                request.flag(LinkProperties.MAY_RETURN), filter, maxMessageBytes(), numbered);
+                route.queue(), peer.entry().key(), peer.node(), sources, peer.entry().policy().maxHops(),
+                filter, maxMessageBytes(), numbered);
         peer.operations().subscribe(spec, this, request(handle -> consumer = handle));
     }
 
@@ -221,10 +222,9 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
         }
         peerMayReject = properties.flag(LinkProperties.MAY_REJECT);
         remoteReasons = remoteState == null ? List.of() : peer.attribute(properties.list(LinkProperties.REASONS));
-        List<String> demand = properties.list(LinkProperties.VIA);
-        if (!demand.equals(via)) {
-            via = demand;
-            consumer.demand(demand);
+        if (properties.flag(LinkProperties.DEMAND) != hasDemand) {
+            hasDemand = !hasDemand;
+            consumer.demand(hasDemand);
         }
         String stop = properties.text(LinkProperties.STOP);
         if (stop != null && stop.isEmpty()) {
@@ -246,7 +246,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
 
     private void reportState() {
         route.onEstablished();
-        if (purpose == Purpose.PULL && via.isEmpty()) {
+        if (purpose == Purpose.PULL && !hasDemand) {
             route.setState(LinkState.NO_DEMAND, List.of());
         } else if (remoteState != null) {
             route.setState(remoteState, remoteReasons);
@@ -383,7 +383,8 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
             }
             release();
         } else if (link != null) {
-            boolean forgetMark = error() == null && numbered && nothingInDoubt;
+            // Until the peer has sent its mark, a delayed attach and detach could erase that of a newer connection.
+            boolean forgetMark = error() == null && resolved && nothingInDoubt;
             link.close(forgetMark ? new ErrorCondition(LinkProperties.FINISHED, null) : error());
         }
     }

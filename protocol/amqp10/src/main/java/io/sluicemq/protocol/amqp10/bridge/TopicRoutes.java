@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
+import io.sluicemq.api.link.DemandSource;
 import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.link.QueueDemand;
 import io.sluicemq.base.LoopOwned;
@@ -59,7 +60,7 @@ final class TopicRoutes {
     }
 
     private static QueueDemand demand(boolean subscribers) {
-        return new QueueDemand(false, subscribers, List.of(), List.of(), 0, 0, 0, 0);
+        return new QueueDemand(false, subscribers ? List.of(DemandSource.LOCAL) : List.of(), 0, 0, 0, 0);
     }
 
     /** Returns what the peer's sending link carries, or null if it comes from an ordinary queue. */

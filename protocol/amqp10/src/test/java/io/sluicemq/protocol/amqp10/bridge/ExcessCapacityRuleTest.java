@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp10.bridge;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.link.DemandSource;
 import io.sluicemq.api.link.QueueDemand;
 import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -34,7 +35,7 @@ class ExcessCapacityRuleTest {
             }
             boolean idle = now >= busyUntil;
             lastIdle = idle ? now : lastIdle;
-            QueueDemand demand = new QueueDemand(true, true, List.of(), List.of(), idle ? 1 : 0, consumed, ready, 1);
+            QueueDemand demand = new QueueDemand(true, List.of(DemandSource.LOCAL), idle ? 1 : 0, consumed, ready, 1);
             int target = (int) rule.target(demand, now * MILLISECOND);
             int grant = Math.max(0, ExcessCapacityRule.creditChange(target, ready, 0, credit));
             credit += grant;
