@@ -9,7 +9,7 @@
     <version>0.1.0-SNAPSHOT</version>
   </parent>
   <artifactId>sluicemq-test-simulation</artifactId>
-  <description>Deterministic simulation of the broker core and journal.</description>
+  <description>Deterministic simulation of the broker core, the journal and links between brokers.</description>
   <properties>
     <!-- Long simulations need the optimizing compiler. -->
     <test.jit>${test.jit.optimizing}</test.jit>
@@ -18,6 +18,14 @@
     <dependency>
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-broker</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-protocol-amqp10</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>info.picocli</groupId>
+      <artifactId>picocli</artifactId>
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>

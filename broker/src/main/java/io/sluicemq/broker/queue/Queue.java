@@ -271,6 +271,7 @@ public final class Queue implements QueueContext {
     /** Adds the recovered messages. Call before {@link #start}. */
     public void restore(RecoveredMessages messages) {
         loop.assertCurrent();
+        assert ready.size() == 0 : "a message was enqueued before recovery";
         journaled.restore(messages);
         pager.restoreCharges(messages.takeCharges());
         for (int level = 0; level < ready.levels(); level++) {

@@ -9,6 +9,7 @@ import io.sluicemq.store.disk.Disk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Collection;
+import java.util.UUID;
 
 /**
  * An open journal and the state recovered from it, from which the engine starts. Close it after the engine's final
@@ -32,9 +33,15 @@ public final class RecoveredBrokerState implements AutoCloseable {
      */
     public static RecoveredBrokerState open(Disk disk, JournalOptions options, JournalWorkerScheduler workers)
             throws IOException {
+        return open(disk, options, workers, UUID.randomUUID());
+    }
+
+    /** Recovers the state, using the given ID if the journal has to be created. */
+    public static RecoveredBrokerState open(
+            Disk disk, JournalOptions options, JournalWorkerScheduler workers, UUID newId) throws IOException {
         JournalReplayer recovery = new JournalReplayer();
         try {
-            Journal journal = Journal.open(disk, options, workers, recovery);
+            Journal journal = Journal.open(disk, options, workers, recovery, newId);
             return new RecoveredBrokerState(journal, recovery);
         } catch (UncheckedIOException e) {
             throw e.getCause();

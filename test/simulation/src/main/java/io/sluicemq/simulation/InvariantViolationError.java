@@ -3,15 +3,15 @@ package io.sluicemq.simulation;
 import java.util.Locale;
 
 /** Thrown when the broker violates an invariant. */
-final class InvariantViolationError extends AssertionError {
+public final class InvariantViolationError extends AssertionError {
 
     private static final long serialVersionUID = 1;
 
-    InvariantViolationError(String description) {
+    public InvariantViolationError(String description) {
         super(description);
     }
 
-    static void unless(boolean holds, String description, Object... details) {
+    public static void unless(boolean holds, String description, Object... details) {
         if (!holds) {
             throw new InvariantViolationError(String.format(Locale.ROOT, description, details));
         }

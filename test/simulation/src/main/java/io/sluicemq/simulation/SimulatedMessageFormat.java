@@ -8,10 +8,10 @@ import java.util.List;
 import java.util.Map;
 
 /** Messages consist of an id and bytes derived from it, so that corruption is detected. */
-enum SimulatedMessageFormat implements MessageFormat {
+public enum SimulatedMessageFormat implements MessageFormat {
     FORMAT;
 
-    static byte[] body(long id, int bytes) {
+    public static byte[] body(long id, int bytes) {
         byte[] body = new byte[Long.BYTES + bytes];
         ByteBuffer.wrap(body).putLong(id);
         for (int i = Long.BYTES; i < body.length; i++) {
@@ -21,17 +21,19 @@ enum SimulatedMessageFormat implements MessageFormat {
     }
 
     /** Encodes the id and the group, which is negative for none. */
-    static byte[] header(long id, int group) {
+    public static byte[] header(long id, int group) {
         ByteBuffer header = ByteBuffer.allocate(Long.BYTES + (group < 0 ? 0 : 1)).putLong(~id);
         return (group < 0 ? header : header.put((byte) group)).array();
     }
 
     /** Verifies the message and returns its id. */
-    static long id(Message message) {
+    public static long id(Message message) {
         byte[] body = message.body();
         long id = ByteBuffer.wrap(body).getLong();
         for (int i = Long.BYTES; i < body.length; i++) {
-            InvariantViolationError.unless(body[i] == fill(id, i), "message %d has a corrupt body at %d", id, i);
+            if (body[i] != fill(id, i)) {
+                throw new InvariantViolationError("message " + id + " has a corrupt body at " + i);
+            }
         }
         InvariantViolationError.unless(
                 ByteBuffer.wrap(message.header()).getLong() == ~id, "message %d has a corrupt header", id);

@@ -14,7 +14,7 @@ import java.util.random.RandomGenerator;
  * @param workerTurns journal worker steps per 100 steps
  * @param maxBodyBytes the maximum body size of ordinary messages
  */
-record SimulationProfile(
+public record SimulationProfile(
         int loops,
         int clients,
         JournalOptions journal,
@@ -30,7 +30,7 @@ record SimulationProfile(
         int workerTurns,
         int maxBodyBytes) {
 
-    static SimulationProfile of(RandomGenerator random) {
+    public static SimulationProfile of(RandomGenerator random) {
         JournalOptions journal = JournalOptions.defaults()
                 .withSegmentBytes(oneOf(random, 16, 16, 32, 64) << 10)
                 .withBuffers(oneOf(random, 2, 3, 8), oneOf(random, 512, 2048, 8192))
@@ -55,7 +55,7 @@ record SimulationProfile(
                 oneOf(random, 16, 400, 3000));
     }
 
-    static int oneOf(RandomGenerator random, int... values) {
+    public static int oneOf(RandomGenerator random, int... values) {
         return values[random.nextInt(values.length)];
     }
 }

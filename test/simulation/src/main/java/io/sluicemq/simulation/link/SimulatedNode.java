@@ -1,0 +1,210 @@
+package io.sluicemq.simulation.link;
+
+import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.config.BrokerConfig;
+import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.engine.EngineInspector;
+import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.protocol.amqp10.Amqp10Options;
+import io.sluicemq.protocol.amqp10.bridge.BrokerLinkEngine;
+import io.sluicemq.protocol.amqp10.bridge.LinkEnvironment;
+import io.sluicemq.protocol.amqp10.terminus.TerminusOptions;
+import io.sluicemq.simulation.InvariantViolationError;
+import io.sluicemq.simulation.SimulatedMessageFormat;
+import io.sluicemq.simulation.SimulationProfile;
+import io.sluicemq.store.Journal;
+import io.sluicemq.store.sim.ManualWorkerScheduler;
+import io.sluicemq.store.sim.SimulatedDisk;
+import io.sluicemq.testkit.ManualLoop;
+import io.sluicemq.testkit.ManualLoopGroup;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+
+/** One broker with its link engine and one client. Only its disk survives a crash. */
+final class SimulatedNode {
+
+    final int index;
+    final SimulatedDisk disk = new SimulatedDisk();
+    final List<SimulatedSocket> sockets = new ArrayList<>();
+    BrokerEngine engine;
+    LinkWorkload client;
+    /** Whether the journal's workers are suspended, so that nothing becomes durable. */
+    boolean diskStalled;
+
+    private final LinkSimulation simulation;
+    private final RandomGenerator random;
+    private final SimulationProfile profile;
+    private final List<ManualLoop> loops = new ArrayList<>();
+    private ManualLoopGroup group;
+    private ManualWorkerScheduler workers;
+    private Journal journal;
+    private BrokerLinkEngine links;
+    private AddressSettings limits = AddressSettings.NONE;
+    private int names;
+
+    SimulatedNode(LinkSimulation simulation, int index) {
+        this.simulation = simulation;
+        this.index = index;
+        this.random = simulation.random;
+        this.profile = SimulationProfile.of(random);
+        start();
+    }
+
+    private void start() {
+        group = new ManualLoopGroup(profile.loops());
+        group.passTime(simulation.elapsedNanos());
+        loops.clear();
+        IntStream.range(0, group.size()).mapToObj(group::get).forEach(loops::add);
+        workers = new ManualWorkerScheduler(group::nanoTime);
+        RecoveredBrokerState store;
+        try {
+            store = RecoveredBrokerState.open(disk, profile.journal(), workers, new UUID(1, index));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        journal = store.journal();
+        Supplier<String> nextName = () -> "name-" + names++;
+        List<MessageFormat> formats = List.of(SimulatedMessageFormat.FORMAT);
+        BrokerConfig config = new BrokerConfig(List.of("/"), 4 * profile.memoryBytes(), nextName);
+        engine = new BrokerEngine(config.withFormats(formats).withAddressSettings(limits), loops, store, state -> {});
+        AnonymousLinkLogin login = new AnonymousLinkLogin();
+        links = new BrokerLinkEngine(new LinkEnvironment(
+                engine,
+                engine.operations(null),
+                login,
+                protocolOptions(new TerminusOptions(false, RemainderSelector::new, nextName)),
+                loops,
+                (url, tls, loop, handler) -> connect(simulation.nodes.get(url.port()), loop, handler),
+                (peer, offered, loop) -> login,
+                formats,
+                random.nextLong()));
+        reloadLinks();
+        client = new LinkWorkload(simulation, this, simulation.pick(loops));
+    }
+
+    /** Short timeouts end half-open connections soon, so that the links are up for most of a run. */
+    private static Amqp10Options protocolOptions(TerminusOptions termini) {
+        Duration timeout = Duration.ofMillis(500);
+        Amqp10Options defaults = Amqp10Options.defaults("1", Set.of("/"), termini);
+        return new Amqp10Options(
+                defaults.version(),
+                defaults.containerId(),
+                defaults.virtualHosts(),
+                defaults.channelMax(),
+                defaults.frameMax(),
+                defaults.handleMax(),
+                timeout,
+                timeout,
+                timeout,
+                defaults.maxMessageBytes(),
+                defaults.windowBytes(),
+                defaults.windowMessages(),
+                termini);
+    }
+
+    private void connect(SimulatedNode peer, Loop loop, OutboundConnector.ConnectHandler handler) {
+        SimulatedSocket near = new SimulatedSocket(simulation, loop);
+        SimulatedSocket far = new SimulatedSocket(simulation, simulation.pick(peer.loops));
+        near.open(far, handler::onConnected);
+        far.open(near, peer.links.protocol()::open);
+        sockets.add(near);
+        peer.sockets.add(far);
+    }
+
+    void crash() {
+        sockets.forEach(SimulatedSocket::cut);
+        sockets.clear();
+        simulation.ledger.onCrash(index);
+        disk.crash(random, simulation.pick(List.of(SimulatedDisk.Loss.values())));
+        repairDisk();
+        start();
+    }
+
+    void repairDisk() {
+        diskStalled = false;
+        disk.setCapacityBytes(Long.MAX_VALUE);
+        disk.failSync(Integer.MAX_VALUE);
+    }
+
+    void reloadLinks() {
+        simulation.expectSuccess(links.apply(simulation.layout.entries(index, random)));
+    }
+
+    void setLimits(AddressSettings settings) {
+        limits = settings;
+        engine.addressSettings(settings);
+    }
+
+    void passTime(long nanos) {
+        group.passTime(nanos);
+    }
+
+    /** Gives each loop, socket and the journal a turn with the given probability; returns whether any had work. */
+    boolean step(double probability) {
+        boolean worked = !diskStalled && random.nextDouble() < probability && workers.step(random);
+        for (ManualLoop loop : loops) {
+            if (loop.isReady() && random.nextDouble() < probability) {
+                loop.runIteration();
+                worked = true;
+            }
+        }
+        sockets.removeIf(SimulatedSocket::isClosed);
+        for (SimulatedSocket socket : sockets) {
+            worked |= random.nextDouble() < probability && socket.transmit();
+        }
+        return worked;
+    }
+
+    boolean hasFailed() {
+        return journal.state().isFinal();
+    }
+
+    void checkEmpty() {
+        BrokerCounters counters = new EngineInspector(engine).counters();
+        long records = journal.segmentUsage().stream()
+                .mapToLong(segment -> segment.retainedRecords())
+                .sum();
+        InvariantViolationError.unless(
+                counters.readyMessages() + counters.unsettledMessages() + counters.parkedMessages() + records == 0,
+                "stranded: broker %d retains %d journal records; %s",
+                index,
+                records,
+                counters);
+    }
+
+    /** Describes the queues and links for a failure report. */
+    String describe() {
+        StringBuilder text = new StringBuilder("broker " + index + ": " + client.consumers + ", " + journal.state());
+        for (Queue queue : new EngineInspector(engine).queues()) {
+            if (queue.ready() + queue.unsettled() > 0) {
+                text.append("\n  " + queue.name() + ": " + queue.ready() + " ready, " + queue.unsettled() + " unsettled");
+            }
+        }
+        if (group.failures().count() == 0) {
+            CompletableFuture<List<LinkStatus>> status = links.status();
+            for (int i = 0; i < 100 && !status.isDone(); i++) {
+                loops.forEach(ManualLoop::runIteration);
+            }
+            for (LinkStatus entry : status.getNow(List.of())) {
+                text.append("\n  " + entry.peer() + " " + entry.state() + " " + entry.reason());
+                entry.links().forEach(link -> text.append("\n    ").append(link));
+            }
+        }
+        return text.toString();
+    }
+}
