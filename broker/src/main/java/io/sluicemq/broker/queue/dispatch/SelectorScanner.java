@@ -448,8 +448,14 @@ final class SelectorScanner {
         private boolean isAt(QueueConsumer consumer, long sequence) {
             ConsumerCursor cursor = consumer.cursor();
             long next = cursor.next(level);
-            return cursor.readLevel == level
-                    && (next < cursor.position(level) ? next == sequence : next >= from && next <= sequence);
+            if (cursor.readLevel != level) {
+                return false;
+            }
+            if (next >= sequence || next < cursor.position(level)) {
+                return next == sequence;
+            }
+            // The batch may have continued for others after a match that this consumer had no capacity for.
+            return next >= from && ready.paged(level).firstFrom(next) == sequence;
         }
 
         private int offeredFromJournal() {
