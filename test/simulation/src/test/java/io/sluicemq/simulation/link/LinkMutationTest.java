@@ -1,7 +1,10 @@
 package io.sluicemq.simulation.link;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.lang.reflect.Method;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Removes each rule of the exactly-once protocol from the broker, and verifies that the simulation detects it. */
@@ -10,43 +13,59 @@ class LinkMutationTest {
     private static final int MAX_SEEDS = 300;
     private static final int STEPS = 500;
 
+    private static final List<String> SEND_EARLY = List.of("LinkConsumer.whenDurable");
+    private static final List<String> REPORT_EARLY =
+            List.of("StreamMarkRegistry.handOver", "StreamMarkRegistry.whenDurable");
+    private static final List<String> IGNORE_REFUSAL =
+            List.of("StreamReceiver$InboundMessage.stopAfterRefusal", "RouteReceiver.refusing");
+
+    /** Shared, because loading and compiling the broker costs more than the runs. */
+    private static final ClassLoader BROKER = new MutatingClassLoader(
+            Stream.of(SEND_EARLY, REPORT_EARLY, IGNORE_REFUSAL).flatMap(List::stream).toList());
+
     @Test
     void shouldDetectSendingBeforeTheNumberIsDurable() throws Exception {
         // If older messages are in doubt, the link instead keeps failing on a mark above its last number.
-        assertDetects("duplicated|loop", "LinkConsumer", "whenDurable");
+        assertDetects("duplicated|loop", SEND_EARLY);
     }
 
     @Test
     void shouldDetectReportingTheMarkBeforeThePreviousReceiverHasFinished() throws Exception {
-        assertDetects("duplicated|lost", "StreamMarkRegistry", "handOver", "whenDurable");
+        assertDetects("duplicated|lost", REPORT_EARLY);
     }
 
     @Test
     void shouldDetectStoringAfterARefusal() throws Exception {
-        assertDetects("lost", "StreamReceiver$InboundMessage", "stopAfterRefusal");
+        assertDetects("lost", IGNORE_REFUSAL);
     }
 
     /** Tries many seeds, because the ones that reach a bug change with the broker's scheduling. */
-    private static void assertDetects(String violation, String className, String... omittedCalls) throws Exception {
-        Method run = new MutatingClassLoader(className, List.of(omittedCalls))
-                .loadClass(LinkSimulation.class.getName())
-                .getMethod("run", long.class, int.class);
+    private static void assertDetects(String violation, List<String> mutations) throws Exception {
+        Method run = BROKER.loadClass(LinkSimulation.class.getName()).getMethod("run", long.class, int.class);
         // Every ninth seed is a pair with a static bridge, which forwards the most per step.
         for (long seed = 0; seed < 9L * MAX_SEEDS; seed += 9) {
-            try {
-                run.invoke(null, seed, STEPS);
-            } catch (ReflectiveOperationException e) {
-                Throwable cause = e;
-                while (cause.getCause() != null) {
-                    cause = cause.getCause();
-                }
-                if (String.valueOf(cause.getMessage()).matches("(?s)(" + violation + ").*")) {
-                    // Only the mutation may be the cause.
-                    LinkSimulation.run(seed, STEPS);
-                    return;
-                }
+            if (runMutated(run, seed, mutations).matches("(?s)(" + violation + ").*")) {
+                assertThat(runMutated(run, seed, List.of())).as("seed %d without the mutation", seed).isEmpty();
+                return;
             }
         }
         throw new AssertionError("none of " + MAX_SEEDS + " seeds reported: " + violation);
+    }
+
+    /** Returns the violation, or an empty string. */
+    private static String runMutated(Method run, long seed, List<String> mutations) {
+        mutations.forEach(mutation -> System.setProperty(mutation, "true"));
+        try {
+            run.invoke(null, seed, STEPS);
+            return "";
+        } catch (ReflectiveOperationException e) {
+            Throwable cause = e;
+            while (cause.getCause() != null) {
+                cause = cause.getCause();
+            }
+            return String.valueOf(cause.getMessage());
+        } finally {
+            mutations.forEach(System::clearProperty);
+        }
     }
 }

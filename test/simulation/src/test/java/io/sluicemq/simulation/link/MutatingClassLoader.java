@@ -6,26 +6,31 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.lang.classfile.ClassFile;
 import java.lang.classfile.ClassTransform;
+import java.lang.classfile.CodeBuilder;
+import java.lang.classfile.Opcode;
+import java.lang.classfile.instruction.FieldInstruction;
 import java.lang.classfile.instruction.InvokeInstruction;
 import java.lang.constant.ClassDesc;
 import java.lang.constant.ConstantDescs;
-import java.util.HashSet;
+import java.lang.constant.MethodTypeDesc;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 
-/** Loads a second copy of the broker in which one class omits certain calls, so the product needs no test switches. */
+/**
+ * Loads a second copy of the broker with switchable mutations, so that the product needs no test switches. A mutation
+ * is named {@code Class.member} and is active while the system property of that name is true. Within that class, a
+ * boolean field then reads as false, or calls to a void method with one argument are omitted; a {@code Runnable}
+ * argument runs immediately instead.
+ */
 final class MutatingClassLoader extends ClassLoader {
 
     private static final ClassDesc RUNNABLE = ClassDesc.of(Runnable.class.getName());
 
-    private final String className;
-    private final List<String> calls;
+    private final List<String> mutations;
 
-    /** @param calls void instance methods with one argument; a {@code Runnable} argument runs immediately instead */
-    MutatingClassLoader(String className, List<String> calls) {
+    MutatingClassLoader(List<String> mutations) {
         super(MutatingClassLoader.class.getClassLoader());
-        this.className = className;
-        this.calls = calls;
+        this.mutations = mutations;
     }
 
     @Override
@@ -41,28 +46,51 @@ final class MutatingClassLoader extends ClassLoader {
             if (in == null) {
                 throw new ClassNotFoundException(name);
             }
-            byte[] bytes = name.endsWith("." + className) ? mutate(in.readAllBytes()) : in.readAllBytes();
+            byte[] bytes = in.readAllBytes();
+            for (String mutation : mutations) {
+                if (name.endsWith("." + mutation.substring(0, mutation.indexOf('.')))) {
+                    bytes = mutate(bytes, mutation);
+                }
+            }
             return defineClass(name, bytes, 0, bytes.length);
         } catch (IOException e) {
             throw new ClassNotFoundException(name, e);
         }
     }
 
-    private byte[] mutate(byte[] original) {
-        Set<String> replaced = new HashSet<>();
-        ClassTransform omitCalls = ClassTransform.transformingMethodBodies((code, element) -> {
-            if (element instanceof InvokeInstruction call && calls.contains(call.name().stringValue())) {
-                replaced.add(call.name().stringValue());
-                if (call.typeSymbol().parameterType(0).equals(RUNNABLE)) {
-                    code.dup().invokeinterface(RUNNABLE, "run", ConstantDescs.MTD_void);
-                }
-                code.pop2();
-            } else {
-                code.with(element);
+    private static byte[] mutate(byte[] original, String mutation) {
+        String member = mutation.substring(mutation.indexOf('.') + 1);
+        List<Object> sites = new ArrayList<>();
+        ClassTransform transform = ClassTransform.transformingMethodBodies((code, element) -> {
+            if (element instanceof InvokeInstruction call && call.name().equalsString(member)) {
+                sites.add(call);
+                loadSwitch(code, mutation).ifThenElse(active -> omit(active, call), inactive -> inactive.with(call));
+                return;
+            }
+            code.with(element);
+            if (element instanceof FieldInstruction field && isRead(field, member)) {
+                sites.add(field);
+                loadSwitch(code, mutation).ifThen(active -> active.pop().iconst_0());
             }
         });
-        byte[] mutated = ClassFile.of().transformClass(ClassFile.of().parse(original), omitCalls);
-        assertThat(replaced).as("calls in %s", className).containsAll(calls);
+        byte[] mutated = ClassFile.of().transformClass(ClassFile.of().parse(original), transform);
+        assertThat(sites).as("uses of %s", mutation).isNotEmpty();
         return mutated;
+    }
+
+    private static boolean isRead(FieldInstruction field, String name) {
+        return field.opcode() == Opcode.GETFIELD && field.name().equalsString(name);
+    }
+
+    private static CodeBuilder loadSwitch(CodeBuilder code, String property) {
+        MethodTypeDesc type = MethodTypeDesc.of(ConstantDescs.CD_boolean, ConstantDescs.CD_String);
+        return code.ldc(property).invokestatic(ConstantDescs.CD_Boolean, "getBoolean", type);
+    }
+
+    private static void omit(CodeBuilder code, InvokeInstruction call) {
+        if (call.typeSymbol().parameterType(0).equals(RUNNABLE)) {
+            code.dup().invokeinterface(RUNNABLE, "run", ConstantDescs.MTD_void);
+        }
+        code.pop2();
     }
 }
