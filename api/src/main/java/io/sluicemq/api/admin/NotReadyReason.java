@@ -6,7 +6,7 @@ public enum NotReadyReason {
     LOG_FAILED("the journal has failed"),
     /** The disk is full, or the journal has reached its size limit. */
     LOG_FULL("the journal or its disk is full"),
-    MEMORY_SHORTAGE("the message memory limit is reached"),
+    MEMORY_SHORTAGE("a memory alarm is active"),
     LOOPS_STUCK("an event loop did not respond in time");
 
     private final String description;

@@ -105,7 +105,7 @@ class HealthHttpRoutesTest {
         ApiResponse ready = get("/health/ready");
         assertThat(ready.status()).isEqualTo(503);
         assertThat(text(ready)).isEqualTo("{\"status\":\"not ready\",\"reasons\":[{\"reason\":\"memory-shortage\","
-                + "\"text\":\"the message memory limit is reached\"}]}");
+                + "\"text\":\"a memory alarm is active\"}]}");
     }
 
     @Test
