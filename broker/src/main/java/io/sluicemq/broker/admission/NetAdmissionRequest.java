@@ -52,7 +52,7 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
     protected static boolean freesCapacity(QueueEntry entry, Delivery.Outcome outcome) {
         return outcome == Delivery.Outcome.ACCEPTED
                 || (outcome == Delivery.Outcome.REJECTED
-                        && !entry.queue.options().deadLetters(DeadLetterEvent.Reason.REJECTED));
+                        && !entry.owner().options().deadLetters(DeadLetterEvent.Reason.REJECTED));
     }
 
     @Override
@@ -100,12 +100,12 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
     private void subtractRemovedEntries() {
         Map<ExchangeUsageCharge, Integer> removedCopies = new LinkedHashMap<>();
         for (QueueEntry entry : removedEntries()) {
-            CapacityAccount account = ((QueueContext) entry.queue).account();
+            CapacityAccount account = ((QueueContext) entry.owner()).account();
             if (changes.containsKey(account) || changes.containsKey(account.parent())) {
-                add(account, -entry.message.sizeBytes(), -1);
+                add(account, -entry.windowBytes(), -1);
                 transferredEntries.add(entry);
             }
-            if (entry.message.charge() instanceof ExchangeUsageCharge charge
+            if (entry.charge() instanceof ExchangeUsageCharge charge
                     && changes.containsKey(charge.account())) {
                 removedCopies.merge(charge, 1, Integer::sum);
             }
@@ -153,7 +153,7 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
      * longer fail, before its messages are enqueued and the entries are settled.
      */
     public final void transferCapacity(Loop here) {
-        transferredEntries.forEach(entry -> entry.capacityTransferred = true);
+        transferredEntries.forEach(QueueEntry::markCapacityTransferred);
         transferredCharges.forEach(ExchangeUsageCharge::markTransferred);
         changes.forEach((account, change) -> {
             if (change.bytes < 0 || change.messages < 0) {

@@ -10,7 +10,7 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
-import io.sluicemq.broker.queue.enqueue.PromisedMessage;
+import io.sluicemq.broker.queue.entry.PromisedMessage;
 import java.util.List;
 
 /**

@@ -22,7 +22,7 @@ import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.enqueue.PromisedMessage;
+import io.sluicemq.broker.queue.entry.PromisedMessage;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.vhost.StreamMarkRegistry;
 import io.sluicemq.broker.vhost.VirtualHost;

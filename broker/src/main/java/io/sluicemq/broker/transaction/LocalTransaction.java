@@ -23,7 +23,7 @@ import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
-import io.sluicemq.broker.queue.enqueue.CommittedMessage;
+import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.ArrayList;
 import java.util.Collections;

@@ -8,7 +8,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.enqueue.CommittedMessage;
+import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import java.util.Arrays;
 

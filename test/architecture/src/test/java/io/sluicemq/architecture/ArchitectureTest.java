@@ -83,7 +83,8 @@ class ArchitectureTest {
         assertThat(methodsOf(proxy)).contains("enqueue");
         assertThat(methodsOf(request)).contains("onAdmitted");
         ArchitectureRules.onlyFrom(queue, "enqueue", proxy).check(ProductionCode.CLASSES);
-        ArchitectureRules.onlyFrom(queue, "enqueuePromised", broker + "transaction.LocalTransaction")
+        // The proxy uses it for a linked broker's messages, which arrive through its enqueue method.
+        ArchitectureRules.onlyFrom(queue, "enqueuePromised", broker + "transaction.LocalTransaction", proxy)
                 .check(ProductionCode.CLASSES);
         ArchitectureRules.onlyFrom(proxy, "enqueue",
                 broker + "session.PublishHandler", broker + "deadletter.DeadLetterPublisher")

@@ -10,6 +10,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.consumer.QueueConsumers;
 import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
+import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
 import io.sluicemq.broker.queue.index.PagedIndex;

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue.enqueue;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.List;
 

@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.entry;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCapacityCharge;
 import io.sluicemq.base.Loop;
 import java.util.function.Consumer;
 
@@ -251,6 +252,20 @@ public final class QueueEntry implements Delivery, Runnable {
     /** Returns the journal position. On the consumer's loop it may be stale; recovery follows moved records. */
     public long position() {
         return position;
+    }
+
+    public QueueEntryOwner owner() {
+        return queue;
+    }
+
+    /** Returns the message's charge to accounts other than those of its queues, or null. */
+    public MessageCapacityCharge charge() {
+        return message.charge();
+    }
+
+    /** See {@link #capacityTransferred}. Call before the entry is settled. */
+    public void markCapacityTransferred() {
+        capacityTransferred = true;
     }
 
     public long queueId() {

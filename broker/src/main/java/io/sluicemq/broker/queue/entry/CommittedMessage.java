@@ -1,4 +1,4 @@
-package io.sluicemq.broker.queue.enqueue;
+package io.sluicemq.broker.queue.entry;
 
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageCapacityCharge;

@@ -1,8 +1,7 @@
-package io.sluicemq.broker.queue.enqueue;
+package io.sluicemq.broker.queue.entry;
 
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageCapacityCharge;
-import io.sluicemq.broker.queue.entry.QueueEntry;
 
 /** A resident message for one queue that promises capacity outside a transaction. */
 public record PromisedMessage(Message message, long position, int recordShare) implements CommittedMessage {
