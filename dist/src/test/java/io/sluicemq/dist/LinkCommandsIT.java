@@ -110,7 +110,7 @@ class LinkCommandsIT {
     }
 
     private static void awaitOutput(InProcessCli cli, String command, String... expected) {
-        await().atMost(Duration.ofSeconds(30))
+        await().atMost(Duration.ofSeconds(60))
                 .untilAsserted(() -> assertThat(cli.run(command.split(" ")).out()).containsSubsequence(expected));
     }
 

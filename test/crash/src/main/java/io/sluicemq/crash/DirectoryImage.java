@@ -27,6 +27,7 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
     static final int MARK = 253;
 
     private static final int HEADER_BYTES = 12;
+    private static final int POLL_MILLIS = 20;
 
     /**
      * @param syncedOffset how far the file was synced when the record was written
@@ -54,13 +55,14 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
     }
 
     /** Waits until a running broker has written its idle marker, and returns what {@code kill -9} would leave. */
-    static DirectoryImage readWhenIdle(Path data) throws IOException, TimeoutException {
+    static DirectoryImage readWhenIdle(Path data) throws IOException, InterruptedException, TimeoutException {
         long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(InProcessBroker.TIMEOUT_MILLIS);
         while (System.nanoTime() - deadline < 0) {
             DirectoryImage image = read(data);
             if (image.hasSameContent(read(data)) && image.records().getLast().type() == MARK) {
                 return image;
             }
+            Thread.sleep(POLL_MILLIS);
         }
         throw new TimeoutException("the journal in " + data + " does not become idle");
     }

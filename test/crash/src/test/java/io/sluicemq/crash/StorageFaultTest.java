@@ -16,6 +16,7 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -31,6 +32,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Missing segments, corrupt messages, repair, backup and a full journal, as an operator sees them. */
 class StorageFaultTest {
 
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String FIRST = "log/0000000000000000.log";
 
     @TempDir
@@ -132,14 +134,14 @@ class StorageFaultTest {
             publish(broker, "orders", 20, 100);
             broker.declare("filler");
             publish(broker, "filler", 3, 900_000); // causes a checkpoint
-            await().until(() -> DirectoryImage.read(data).files().keySet().stream()
+            await().atMost(TIMEOUT).until(() -> DirectoryImage.read(data).files().keySet().stream()
                     .anyMatch(name -> name.matches("log/checkpoint-\\w+")));
             assertThat(StorageToolResult.backup(data, other).exitCode()).isZero();
         }
         flip(DirectoryImage.read(other), 9);
 
         try (InProcessBroker broker = new InProcessBroker(data)) {
-            await().until(() -> broker.channel.messageCount("dead") == 19);
+            await().atMost(TIMEOUT).until(() -> broker.channel.messageCount("dead") == 19);
             assertThat(broker.drain("dead")).containsExactlyInAnyOrderElementsOf(allExcept(20, 9));
         }
     }

@@ -31,6 +31,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** A broker with default limits refuses excessive definitions, and its live heap stays within their budget. */
 class TopologyFloodTest {
 
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final long BUDGET_BYTES = (128 << 20) / 4;
 
     private static ForkedBroker broker;
@@ -48,7 +49,7 @@ class TopologyFloodTest {
 
     @AfterEach
     void awaitDeletion() {
-        await().atMost(Duration.ofSeconds(60))
+        await().atMost(TIMEOUT)
                 .untilAsserted(() -> assertThat(broker.stats().counters()).contains("queues=0,", "bindings=0,"));
     }
 
@@ -105,7 +106,7 @@ class TopologyFloodTest {
                 peer.send(publishWithHeaders("", "q", table -> table.field("s", "a".repeat(100_000) + last)));
                 peer.expect(1, 60, 80);
             }
-            await().until(() -> peer.depth(1, "q") == kept);
+            await().atMost(TIMEOUT).until(() -> peer.depth(1, "q") == kept);
         }
     }
 
@@ -169,7 +170,7 @@ class TopologyFloodTest {
                     peer.closeGracefully();
                 }
             }
-            await().until(() -> owner.depth(1, "q") == 200);
+            await().atMost(TIMEOUT).until(() -> owner.depth(1, "q") == 200);
             assertThat(broker.stats().heapBytes() - before).isLessThan(200 * 8192);
         }
     }

@@ -135,7 +135,7 @@ final class PeerScenarios {
             link.remote.createProducer().send(link.remote.createQueue(address), new byte[3 << 20]);
             send(link.remote, address);
             expect(link, consumer(link.local, "oversized"), index -> true);
-            assertThat(link.status().toString()).contains("size limit");
+            link.awaitStatus(status -> assertThat(status.toString()).contains("size limit"));
             link.local.close();
             link.broker.stop();
 

@@ -2,9 +2,11 @@ package io.sluicemq.testkit;
 
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 
 /** Launches a main class with this JVM's Java and class path, and reads its responses from standard output. */
 public final class ChildJvm {
@@ -15,12 +17,18 @@ public final class ChildJvm {
     /** Distinguishes responses from the JVM's own output. */
     private static final String RESPONSE_PREFIX = "= ";
 
+    /** The options with which the build limits compilation. A child inherits them. */
+    private static final Pattern JIT_OPTION = Pattern.compile("-XX:(TieredStopAtLevel|\\w*Inline\\w*)=\\d+");
+
     private ChildJvm() {}
 
     public static ProcessBuilder builder(List<String> jvmOptions, Class<?> mainClass, List<String> arguments) {
         List<String> command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow"));
+        ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
+                .filter(JIT_OPTION.asMatchPredicate())
+                .forEach(command::add);
         command.addAll(jvmOptions);
         command.addAll(List.of("-cp", System.getProperty("java.class.path"), mainClass.getName()));
         command.addAll(arguments);

@@ -154,6 +154,7 @@ class BridgeTest extends LinkedBrokers {
         eventually(() -> assertThat(subscriber.received()).isNotEmpty());
         a.reload(entry("bridges", b.port(), "queues: [q]"));
         subscriber.awaitInOrder(500);
+        eventually(() -> assertThat(a.status().links()).allMatch(link -> link.unsettled() + link.inDoubt() == 0));
         a.reload("");
         a.publish("q", 0, 1);
 

@@ -34,7 +34,8 @@ class FederationTest extends LinkedBrokers {
         Subscriber onA = a.consume("q", 1, true);
         Subscriber onB = b.consume("q", 1, true);
         a.awaitLink("q", LinkState.FLOWING);
-        b.awaitLink("q", LinkState.FLOWING);
+        eventually(() -> assertThat(a.broker.links().getLast().links())
+                .anyMatch(link -> link.outgoing() && link.state() == LinkState.FLOWING && link.credit() > 0));
 
         a.publish("q", 0, 500);
 

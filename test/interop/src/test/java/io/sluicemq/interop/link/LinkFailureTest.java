@@ -53,7 +53,8 @@ class LinkFailureTest extends LinkedBrokers {
         node.reload(yaml);
         node.awaitLink("q", state, reason);
         node.awaitReady("q", 5);
-        assertLogged("No connection", node.status().reason(), 1);
+        // The reason is empty while a further attempt is briefly open.
+        eventually(() -> assertLogged("No connection", node.status().reason(), 1));
     }
 
     @Test
@@ -103,8 +104,8 @@ class LinkFailureTest extends LinkedBrokers {
         a.publish("q", 0, 100);
 
         b.consume("q", 100, true).awaitInOrder(100);
-        a.awaitReady(holder, 1);
         a.awaitLink("q", LinkState.REFUSED, "size limit of 262144");
+        a.awaitReady(holder, 1);
         assertLogged("Message refused", "size limit", 1);
     }
 

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
-import io.sluicemq.api.link.LinkState;
 import jakarta.jms.Destination;
 import jakarta.jms.InvalidDestinationException;
 import jakarta.jms.Message;
@@ -22,6 +21,16 @@ import org.junit.jupiter.params.provider.ValueSource;
 class LinkedRepliesTest extends LinkedBrokers {
 
     private static final int TIMEOUT_MILLIS = 30_000;
+
+    /** Reply routes propagate asynchronously after a link connects. */
+    private static void awaitReplyRoute(Node from, Node to) throws Exception {
+        String queue = to.channel.queueDeclare().getQueue();
+        Subscriber probe = to.consume(queue, 0, true);
+        eventually(() -> {
+            from.publish(queue, 0, 1);
+            assertThat(probe.received()).isNotEmpty();
+        });
+    }
 
     @Test
     void shouldReplyToJmsTemporaryQueuesAndTopicsWhileConnected() throws Exception {
@@ -58,6 +67,7 @@ class LinkedRepliesTest extends LinkedBrokers {
         Node c = start("c", "").declare("requests");
         Node b = start("b", entry("bridges", c.port(), keys));
         Node a = start("a", entry("bridges", b.port(), keys)).declare("requests");
+        awaitReplyRoute(c, a);
         Channel server = c.channel.getConnection().createChannel();
         server.txSelect();
         server.basicConsume("requests", true, (tag, request) -> {
@@ -78,7 +88,7 @@ class LinkedRepliesTest extends LinkedBrokers {
     void shouldNotDelayRepliesBehindAFullOrDeletedQueue() throws Exception {
         Node a = start("a", "address-settings: [{match: 'amq.*', max-size-messages: 1, address-full-policy: block}]");
         Node b = start("b", entry("bridges", a.port(), "forward: always, queues: [q], prefetch-size: 2"));
-        b.awaitLink("q", LinkState.FLOWING);
+        awaitReplyRoute(b, a);
         String full = a.channel.queueDeclare().getQueue();
         String deleted = a.channel.queueDeclare().getQueue();
         String healthy = a.channel.queueDeclare().getQueue();

@@ -167,8 +167,14 @@ class LinkedTopicsTest extends LinkedBrokers {
         // Each later message follows any copy of the first, which shows that there is none.
         publish(a, TOPICS, "t", 1);
         awaitNumbers(onB, 1);
+        if (maxHops > 1) {
+            awaitNumbers(onC, 1);
+        }
         publish(b, TOPICS, "t", 2);
         awaitNumbers(onC, maxHops == 1 ? new Integer[] {2} : new Integer[] {1, 2});
+        if (maxHops > 1) {
+            awaitNumbers(onA, 1, 2);
+        }
         publish(c, TOPICS, "t", 3);
         awaitNumbers(onA, maxHops == 1 ? new Integer[] {1, 3} : new Integer[] {1, 2, 3});
     }
