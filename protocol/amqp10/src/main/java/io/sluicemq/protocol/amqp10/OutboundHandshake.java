@@ -140,7 +140,7 @@ final class OutboundHandshake implements ConnectionHandshake {
     }
 
     private static Amqp10Exception loginFailed(String reason) {
-        return Amqp10Exception.connection(AmqpError.UNAUTHORIZED_ACCESS, "authentication failed: " + reason);
+        return Amqp10Exception.connection(AmqpError.UNAUTHORIZED_ACCESS, OutboundLogin.FAILURE_PREFIX + reason);
     }
 
     private void sendOpen(BrokerSession opened) {

@@ -19,4 +19,8 @@ public record OutboundLogin(
         String virtualHost,
         UserPrincipal user,
         String hostname,
-        Function<List<String>, SaslClientExchange> sasl) {}
+        Function<List<String>, SaslClientExchange> sasl) {
+
+    /** The prefix of the close reason of a connection whose login failed. */
+    public static final String FAILURE_PREFIX = "authentication failed: ";
+}

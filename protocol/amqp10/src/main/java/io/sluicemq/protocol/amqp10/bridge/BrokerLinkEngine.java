@@ -39,6 +39,7 @@ public final class BrokerLinkEngine implements LinkAdmin {
     private final StoredMessageCodec codec;
     private final InDoubtReleaser inDoubt;
     private final LinkReports reports;
+    private final LoginRetryLimiter loginRetries = new LoginRetryLimiter();
     private final Map<String, PeerDialer> configured = new LinkedHashMap<>();
     private final Map<PeerKey, LinkedPeer> accepted = new LinkedHashMap<>();
     /** The latest change of configuration. Changes run one at a time. */
@@ -71,6 +72,10 @@ public final class BrokerLinkEngine implements LinkAdmin {
 
     InDoubtReleaser inDoubt() {
         return inDoubt;
+    }
+
+    LoginRetryLimiter loginRetries() {
+        return loginRetries;
     }
 
     LinkReports reports() {

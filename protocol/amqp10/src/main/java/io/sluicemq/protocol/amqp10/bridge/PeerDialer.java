@@ -123,6 +123,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     public boolean onOpened(LinkedPeer opened) {
         open = !stopped && hostname.equals(hostnameFor(opened.dialect()));
         if (open) {
+            engine.loginRetries().remove(entry.name());
             timer.start(STABLE_NANOS, () -> {
                 logged.clear();
                 backoff.reset();
@@ -164,7 +165,9 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
             LogEvent.PEER_UNAVAILABLE.log(LOG, "No connection for {} to {}: {}", entry.label(), url(), cause);
         }
         urlIndex = (urlIndex + 1) % config.peer().urls().size();
-        timer.start(backoff.nextNanos(), this::connect);
+        boolean loginFailed = cause.startsWith(OutboundLogin.FAILURE_PREFIX);
+        long minNanos = loginFailed ? engine.loginRetries().onFailure(entry.name()) : 0;
+        timer.start(Math.max(minNanos, backoff.nextNanos()), this::connect);
     }
 
     @Override
@@ -180,6 +183,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     @Override
     public CompletableFuture<Void> stop() {
         stopped = true;
+        engine.loginRetries().remove(entry.name());
         timer.cancel();
         if (open) {
             return peer.stop();
