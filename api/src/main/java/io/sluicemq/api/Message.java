@@ -35,6 +35,8 @@ public sealed class Message {
         WeakReference<?> weakReference();
     }
 
+    private static final int MAX_OTHER_KEY_CHARACTERS = 128 * 1024;
+
     /** Null only in a {@link #placeholder}. */
     private final @Nullable MessageFormat format;
 
@@ -126,8 +128,13 @@ public sealed class Message {
 
     /** Returns a copy that has arrived from another broker with this {@link #path} and dead-letter history. */
     public Message forwarded(List<String> nodes, List<DeadLetterEvent> history) {
+        return forwarded(nodes, history, extraKeys);
+    }
+
+    /** Like {@link #forwarded(List, List)}, and replaces the {@link #extraKeys}. */
+    public Message forwarded(List<String> nodes, List<DeadLetterEvent> history, List<String> keys) {
         Message copy = new Message(
-                format, exchange, routingKey, extraKeys, header, body, durable, priority(), ttlMillis, null, history);
+                format, exchange, routingKey, keys, header, body, durable, priority(), ttlMillis, null, history);
         copy.path = nodes;
         return copy.group(group).notBefore(notBeforeMillis);
     }
@@ -193,6 +200,19 @@ public sealed class Message {
     /** Returns the routing keys in addition to {@link #routingKey} (CC). */
     public List<String> extraKeys() {
         return extraKeys;
+    }
+
+    /** Returns whether the CC and BCC keys are too long in total to be authorized and routed. */
+    public boolean exceedsKeyLimit() {
+        return length(extraKeys) + length(hiddenKeys) > MAX_OTHER_KEY_CHARACTERS;
+    }
+
+    private static long length(List<String> keys) {
+        long length = 0;
+        for (String key : keys) {
+            length += 1 + key.length();
+        }
+        return length;
     }
 
     /** Returns the shared header array, which must not be modified. */

@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param peerNode null while the link has no connection
  * @param pattern the topic pattern; null for replies
  * @param topics selects the topics within the pattern; called on any event loop
+ * @param entryTopics selects the topics within any pattern of the link; called on any event loop
  * @param always whether to collect messages without interest from the peer
  */
 public record LinkQueueSpec(
@@ -23,6 +24,7 @@ public record LinkQueueSpec(
         int maxHops,
         @Nullable String pattern,
         Predicate<String> topics,
+        Predicate<String> entryTopics,
         boolean always) {
 
     /** The prefix of the queue's name. */
@@ -57,7 +59,16 @@ public record LinkQueueSpec(
     public boolean includes(String exchange, String key) {
         return !exchange.isEmpty()
                 && !exchange.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)
-                && topics.test(exchange.equals(AddressOperations.TOPIC_EXCHANGE) ? key : exchange);
+                && topics.test(topicName(exchange, key));
+    }
+
+    /** Tests an additional routing key (CC), which may belong to another pattern of the link. */
+    public boolean allowsExtraKey(String exchange, String key) {
+        return entryTopics.test(topicName(exchange, key));
+    }
+
+    private static String topicName(String exchange, String key) {
+        return exchange.equals(AddressOperations.TOPIC_EXCHANGE) ? key : exchange;
     }
 
     /** Returns whether a message belongs in the queue, judged by its address and path. */

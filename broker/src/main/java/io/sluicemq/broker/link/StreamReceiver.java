@@ -135,7 +135,8 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
     }
 
     @Override
-    public void publish(Message message, long number, Completion completion, Producer producer) {
+    public void publish(Message received, long number, Completion completion, Producer producer) {
+        Message message = topics == null ? received : withAllowedKeys(received);
         completion.addPending();
         inFlight++;
         InboundMessage next = new InboundMessage(message, mark == null ? 0 : number, completion, producer);
@@ -156,6 +157,18 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             next.requestPromise();
         }
         submitWaiting();
+    }
+
+    /** Drops the CC keys outside the entry or the user's permissions. A refusal would let any publisher stop a link. */
+    private Message withAllowedKeys(Message message) {
+        if (message.extraKeys().isEmpty() || message.exceedsKeyLimit()) {
+            return message; // routing refuses a message above the limit
+        }
+        List<String> allowed = message.extraKeys().stream()
+                .filter(key -> topics.allowsExtraKey(message.exchange(), key))
+                .filter(key -> session.checkPublishAccess(message.exchange(), key) == null)
+                .toList();
+        return message.forwarded(message.path(), message.deaths(), allowed);
     }
 
     private void submitWaiting() {

@@ -26,9 +26,6 @@ final class RouteCache {
 
     private static final int SLOTS = 64;
     private static final int MAX_TARGETS = 64;
-    /** Bounds the permission checks of a message's CC and BCC keys. */
-    private static final int MAX_OTHER_KEY_CHARACTERS = 128 * 1024;
-
     private static final class Entry {
         String exchange;
         String routingKey;
@@ -80,7 +77,7 @@ final class RouteCache {
     /** Returns the number of queues reached or a negative error code. A null authorizer skips the permission check. */
     int find(RoutingTable<QueueProxy> table, Message message, Authorizer authorizer) {
         boolean plain = message.extraKeys().isEmpty() && message.hiddenKeys().isEmpty();
-        if (!plain && length(message.extraKeys()) + length(message.hiddenKeys()) > MAX_OTHER_KEY_CHARACTERS) {
+        if (!plain && message.exceedsKeyLimit()) {
             return BrokerSession.MATCHING_LIMIT;
         }
         Entry entry = plain ? entry(message.exchange(), message.routingKey()) : null;
@@ -137,14 +134,6 @@ final class RouteCache {
             entry.allowedBy = authorizer == null ? null : authorizer.permissions();
         }
         return size;
-    }
-
-    private static long length(List<String> keys) {
-        long length = 0;
-        for (String key : keys) {
-            length += 1 + key.length();
-        }
-        return length;
     }
 
     /** All keys are routed together, because the alternate exchange applies only if none matches. */

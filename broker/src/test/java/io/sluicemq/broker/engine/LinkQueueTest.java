@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Test;
 /** The queue that collects topic messages for a peer. */
 class LinkQueueTest {
 
-    private static final LinkQueueSpec SPEC =
-            new LinkQueueSpec("amq.link.q", "link", "b", 2, "#", topic -> !topic.equals("excluded"), false);
+    private static final LinkQueueSpec SPEC = new LinkQueueSpec(
+            "amq.link.q", "link", "b", 2, "#", topic -> !topic.equals("excluded"), topic -> true, false);
 
     private JournaledTestBroker broker = JournaledTestBroker.fresh(2);
     private TestClient client = broker.connect(1);

@@ -7,6 +7,8 @@ import com.rabbitmq.client.ReturnListener;
 import io.sluicemq.api.link.LinkState;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -197,5 +199,30 @@ class LinkedTopicsTest extends LinkedBrokers {
         onB.channel().close();
         awaitRouted(a, TOPICS, "t", false);
         awaitRouted(b, TOPICS, "t", false);
+    }
+
+    @Test
+    void shouldIgnoreCcKeysOutsideTheEntryOrThePermissions() throws Exception {
+        Node b = start("b", "");
+        List<String> keys = List.of("outside", "t.excluded", "t.denied", "second");
+        for (String key : keys) {
+            b.declare(key).channel.queueBind(key, TOPICS, key);
+        }
+        b.reload("""
+                users:
+                  - name: guest
+                    password: guest
+                    link: true
+                    permissions:
+                      - {virtual-host: /, configure: ['#'], read: ['#'], write: [t.a, outside, t.excluded, second]}
+                """);
+        String topics = "forward: always, topics: ['t.*', second], exclude: [t.excluded]";
+        Node a = start("a", entry("bridges", b.port(), topics));
+
+        var properties = MessageProperties.BASIC.builder().headers(Map.of("CC", keys, "BCC", keys));
+        a.channel.basicPublish(TOPICS, "t.a", properties.build(), Node.body(0));
+
+        eventually(() -> assertThat(a.status().sent()).isEqualTo(1));
+        keys.forEach(key -> b.awaitReady(key, key.equals("second") ? 1 : 0));
     }
 }

@@ -47,6 +47,7 @@ final class LinkedTopics {
                     entry.policy().maxHops(),
                     pattern,
                     topic -> firstMatch(topic) == index,
+                    topic -> firstMatch(topic) >= compiled.size() - patterns.size(),
                     !entry.onDemand()));
         }
         return all;
@@ -70,6 +71,7 @@ final class LinkedTopics {
                 peerNode,
                 entry.policy().maxHops(),
                 null,
+                topic -> false,
                 topic -> false,
                 false);
     }
