@@ -33,11 +33,14 @@ public record ConfigProblem(
     }
 
     public static ConfigProblem unknownKey(ConfigLocation location, String prefix, String key, List<String> known) {
-        String shown = truncate(key);
-        String suggestion = SpellingSuggester.suggest(key, known).orElse(null);
+        String shown = printableKey(key);
+        String suggestion = SpellingSuggester.suggest(shown, known).orElse(null);
         String where = prefix.isEmpty() ? "" : " in " + prefix;
         String expected = "one of " + String.join(", ", known);
         String hint = suggestion == null ? "expected " + expected : "did you mean '" + suggestion + "'?";
+        if (shown.endsWith(":***")) {
+            hint = "expected a space after the colon";
+        }
         String full = prefix.isEmpty() ? shown : prefix + "." + shown;
         return new ConfigProblem(location, full, null, expected, suggestion,
                 "unknown key '" + shown + "'" + where + ": " + hint);
@@ -45,6 +48,11 @@ public record ConfigProblem(
 
     public static ConfigProblem of(ConfigLocation location, String key, String message) {
         return new ConfigProblem(location, key, null, null, null, message);
+    }
+
+    /** Masks a value that a typo has joined to its key, as in {@code password:secret} or {@code password=secret}. */
+    public static String printableKey(String key) {
+        return truncate(key.replaceFirst("(?s)([^\\p{L}\\w.-]).+", "$1***"));
     }
 
     /** Masks the user information and the query of anything that resembles a URL. */

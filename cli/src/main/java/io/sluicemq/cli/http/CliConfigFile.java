@@ -1,5 +1,6 @@
 package io.sluicemq.cli.http;
 
+import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.cli.text.FileErrorFormatter;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -47,8 +48,8 @@ final class CliConfigFile {
         for (Map.Entry<?, ?> each : map.entrySet()) {
             String key = String.valueOf(each.getKey());
             if (!KEYS.contains(key)) {
-                throw new InvalidClientConfigException(
-                        file + ": unknown key '" + key + "': expected one of " + String.join(", ", KEYS));
+                throw new InvalidClientConfigException(file + ": unknown key '" + ConfigProblem.printableKey(key)
+                        + "': expected one of " + String.join(", ", KEYS));
             }
             if (each.getValue() == null || each.getValue() instanceof Map || each.getValue() instanceof List) {
                 throw new InvalidClientConfigException(file + ": " + key + " must be a single value");

@@ -168,7 +168,7 @@ public final class YamlConfigReader {
         String key = scalar.getValue();
         ConfigLocation first = seen.putIfAbsent(key, location(node));
         if (first != null) {
-            String path = path(prefix, key);
+            String path = path(prefix, ConfigProblem.printableKey(key));
             problems.add(ConfigProblem.of(location(node), path, path + " is set twice, first on line " + first.line()));
             return null;
         }

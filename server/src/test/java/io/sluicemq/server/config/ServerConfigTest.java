@@ -302,6 +302,10 @@ class ServerConfigTest {
                 wrong("virtual-hosts: [a, b, a]", "1:16: virtual-hosts contains 'a' twice"),
                 // Keys
                 wrong("listner: {}", "1:1: unknown key 'listner': did you mean 'listeners'?"),
+                wrong("{password:SECRET}", "1:2: unknown key 'password:***': expected a space after the colon"),
+                wrong(
+                        "listeners: {amqp: {password=SECRET}}",
+                        "1:20: unknown key 'password=***' in listeners.amqp: expected one of host, port, tls"),
                 wrong("Data: x", "1:1: unknown key 'Data': did you mean 'data'?"),
                 wrong(
                         "limits:\n  max_connections: 1",
