@@ -17,6 +17,11 @@ public interface Authenticator {
     /** Verifies a new secret for an authenticated user. */
     void renew(UserPrincipal user, byte[] secret, Peer peer, Loop loop, Callback<UserPrincipal> callback);
 
+    /** Returns whether the user is known to exist no longer, or to lack the permission to link brokers. */
+    default boolean isLinkAccessRevoked(String user) {
+        return false;
+    }
+
     /**
      * The remote end of a connection.
      *

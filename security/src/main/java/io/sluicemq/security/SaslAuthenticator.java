@@ -102,6 +102,12 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         return new LoginExchange(mechanism, mechanism(mechanism, peer), peer, loop);
     }
 
+    @Override
+    public boolean isLinkAccessRevoked(String user) {
+        User found = users.get().find(user);
+        return found == null || !found.access().link();
+    }
+
     private SaslMechanism mechanism(String name, Peer peer) {
         if (!mechanisms(peer).contains(name)) {
             return response -> {

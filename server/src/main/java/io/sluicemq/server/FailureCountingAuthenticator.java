@@ -24,6 +24,11 @@ final class FailureCountingAuthenticator implements Authenticator {
     }
 
     @Override
+    public boolean isLinkAccessRevoked(String user) {
+        return delegate.isLinkAccessRevoked(user);
+    }
+
+    @Override
     public List<String> mechanisms(Peer peer) {
         return delegate.mechanisms(peer);
     }

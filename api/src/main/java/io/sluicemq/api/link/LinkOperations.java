@@ -4,6 +4,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.base.LoopOwned;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,6 +16,14 @@ public interface LinkOperations {
 
     /** Returns the node ID: the broker's persistent ID, a colon and the virtual host name. */
     String nodeId();
+
+    /**
+     * Selects the users whose inbound streams this session may take over; initially none. Opening a stream of any other
+     * user fails with {@code AccessRefused}.
+     *
+     * @param revoked called on any event loop
+     */
+    void allowTakeoverFrom(Predicate<String> revoked);
 
     /** Reports the demand of present and future queues, except exclusive, temporary and subscription queues. */
     Watch watch(QueueWatchSpec spec, QueueListener listener);

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.agrona.collections.LongHashSet;
 
 /** Opens one session's watches, link consumers and inbound streams, and closes them with the session. */
@@ -39,6 +40,7 @@ public final class SessionLinkOperations implements LinkOperations {
 
     final LinkSession session;
     final Set<Resource> resources = new LinkedHashSet<>();
+    Predicate<String> revokedUsers = user -> false;
 
     /** The messages that the peer refused. They outlive a consumer, because a refusal ends it. */
     private final Map<LinkedQueue, LongHashSet> skipped = new HashMap<>();
@@ -58,6 +60,11 @@ public final class SessionLinkOperations implements LinkOperations {
     @Override
     public String nodeId() {
         return session.host().nodeId();
+    }
+
+    @Override
+    public void allowTakeoverFrom(Predicate<String> revoked) {
+        revokedUsers = revoked;
     }
 
     @Override

@@ -30,6 +30,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Predicate;
 
 /**
  * Stores a link's messages strictly in order, so that one high-water mark describes all of them.
@@ -109,7 +110,8 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
                 callback.onFailure(error);
             }
         });
-        loop.send(host.home().loop, () -> host.streamMarks().open(stream, session.user(), this, response));
+        Predicate<String> revoked = links.revokedUsers;
+        loop.send(host.home().loop, () -> host.streamMarks().open(stream, session.user(), revoked, this, response));
     }
 
     @Override

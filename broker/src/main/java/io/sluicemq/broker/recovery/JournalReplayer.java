@@ -207,7 +207,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
             }
             case LinkRecord.Mark mark -> {
                 highestQueueId = Math.max(highestQueueId, mark.streamId()); // streams and queues share their IDs
-                marks.putIfAbsent(mark.streamId(), mark);
+                marks.merge(mark.streamId(), mark, (earlier, later) -> later.raisedTo(earlier.highWaterMark()));
             }
             case LinkRecord.MarkForgotten forgotten -> marks.remove(forgotten.streamId());
         }

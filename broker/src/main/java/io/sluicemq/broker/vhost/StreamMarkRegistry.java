@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 
 /** The high-water marks of a virtual host's inbound link streams. Owned by the host's home loop. */
 @LoopOwned
@@ -64,9 +65,16 @@ public final class StreamMarkRegistry {
         return OVERHEAD_BYTES + 2L * stream.length();
     }
 
-    /** Makes {@code receiver} the stream's writer, and responds when the mark is final and durable. */
+    /**
+     * Makes {@code receiver} the stream's writer, and responds when the mark is final and durable. Another user's stream
+     * is refused unless that user is {@code revoked}; a separate mark per user would cause duplicates after a rename.
+     */
     public void open(
-            String name, String user, Receiver receiver, CrossLoopCallback<SnapshotRef<LinkRecord.Mark>> response) {
+            String name,
+            String user,
+            Predicate<String> revoked,
+            Receiver receiver,
+            CrossLoopCallback<SnapshotRef<LinkRecord.Mark>> response) {
         LoopContext home = host.home();
         if (!streams.containsKey(name)) {
             if (bytesByUser.getOrDefault(user, 0L) + sizeBytes(name) > MAX_BYTES_PER_USER) {
@@ -82,15 +90,43 @@ public final class StreamMarkRegistry {
             append(mark);
         }
         StreamState stream = streams.get(name);
+        String owner = stream.mark.get().user();
+        if (!owner.equals(user) && !revoked.test(owner)) {
+            String reason = "the link's stream belongs to another user; log in as the previous user, or remove its"
+                    + " 'link: true' on the receiving broker";
+            response.failed(
+                    home.loop, new BrokerError.AccessRefused(user, BrokerError.Kind.QUEUE, name, host.name(), reason));
+            return;
+        }
         Receiver previous = stream.receiver;
         stream.receiver = receiver;
-        Runnable respond = () -> home.whenDurable(() -> response.done(home.loop, stream.mark));
+        Runnable respond = () -> {
+            setOwner(stream, user);
+            home.whenDurable(() -> response.done(home.loop, stream.mark));
+        };
         if (previous == null) {
             respond.run();
         } else {
             // A message that the previous receiver stored after the mark was read would be sent again.
             home.loop.send(previous.loop(), () -> previous.handOver(() -> previous.loop().send(home.loop, respond)));
         }
+    }
+
+    /** Call only while no receiver can raise the mark. */
+    private void setOwner(StreamState stream, String user) {
+        LinkRecord.Mark old = stream.mark.get();
+        if (!old.user().equals(user)) {
+            releaseQuota(old);
+            bytesByUser.merge(user, sizeBytes(old.stream()), Long::sum);
+            var owned = new LinkRecord.Mark(old.streamId(), old.highWaterMark(), old.host(), old.stream(), user);
+            stream.mark.publish(owned);
+            append(owned);
+        }
+    }
+
+    private void releaseQuota(LinkRecord.Mark mark) {
+        bytesByUser.merge(mark.user(), -sizeBytes(mark.stream()), Long::sum);
+        bytesByUser.remove(mark.user(), 0L);
     }
 
     /** Removes a receiver that has no writes in flight. Has no effect if it was replaced. */
@@ -104,8 +140,7 @@ public final class StreamMarkRegistry {
         if (forget || mark.highWaterMark() == 0) {
             streams.remove(name);
             host.topology().budget.release(sizeBytes(name));
-            bytesByUser.merge(mark.user(), -sizeBytes(name), Long::sum);
-            bytesByUser.remove(mark.user(), 0L);
+            releaseQuota(mark);
             append(new LinkRecord.MarkForgotten(mark.streamId()));
         }
     }

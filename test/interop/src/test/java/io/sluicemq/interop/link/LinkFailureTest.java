@@ -158,6 +158,20 @@ class LinkFailureTest extends LinkedBrokers {
         a.awaitReady("q", 5);
     }
 
+    @Test
+    void shouldHandAStreamToAnotherUserOnlyAfterItsOwnerIsRevoked() throws Exception {
+        String users = "users: [{name: guest, password: guest, link: %s}, {name: other, password: guest, link: true}]";
+        Node b = start("b", users.formatted(true)).declare("q");
+        Node a = loseAcknowledgements(b, "");
+        a.reload(entry("bridges", b.port(), STATIC).replace("user: guest", "user: other"));
+        eventually(() -> assertThat(a.status().toString()).contains("belongs to another user"));
+
+        b.reload(users.formatted(false));
+
+        a.publish("q", 5, 10);
+        b.consume("q", 10, true).awaitInOrder(10);
+    }
+
     /** Returns a disconnected broker that has sent five messages, which {@code b} has stored. */
     private Node loseAcknowledgements(Node b, String keys) throws Exception {
         DisconnectingProxy proxy = closing(DisconnectingProxy.to("127.0.0.1", b.port()));

@@ -9,6 +9,7 @@ import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.protocol.amqp10.Amqp10Protocol;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
@@ -42,6 +43,8 @@ public final class BrokerLinkEngine implements LinkAdmin {
     private final LoginRetryLimiter loginRetries = new LoginRetryLimiter();
     private final Map<String, PeerDialer> configured = new LinkedHashMap<>();
     private final Map<PeerKey, LinkedPeer> accepted = new LinkedHashMap<>();
+    /** The users of the configured entries' local sessions. */
+    private final SnapshotRef<List<String>> entryUsers = new SnapshotRef<>(List.of());
     /** The latest change of configuration. Changes run one at a time. */
     private CompletableFuture<Void> change = CompletableFuture.completedFuture(null);
     private int nextLoop;
@@ -82,6 +85,11 @@ public final class BrokerLinkEngine implements LinkAdmin {
         return reports;
     }
 
+    /** Returns whether a user, or the entry that it stands for, can no longer run links. */
+    boolean isRevoked(String user) {
+        return !entryUsers.get().contains(user) && environment.authenticator().isLinkAccessRevoked(user);
+    }
+
     // ---- configured entries
 
     /**
@@ -103,6 +111,8 @@ public final class BrokerLinkEngine implements LinkAdmin {
             return CompletableFuture.completedFuture(null);
         }
         configured.values().removeIf(dialer -> !configs.contains(dialer.config()));
+        entryUsers.publish(
+                configs.stream().map(LinkEntry::of).map(LinkEntry::label).toList());
         List<CompletableFuture<?>> steps = new ArrayList<>();
         for (LinkConfig config : configs) {
             if (!configured.containsKey(config.name())) {

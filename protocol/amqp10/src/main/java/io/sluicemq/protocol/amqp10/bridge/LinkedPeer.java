@@ -246,6 +246,7 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
     public Map<Symbol, Object> onSession(BrokerSession opened) {
         session = opened;
         operations = environment().broker().links(opened);
+        operations.allowTakeoverFrom(engine::isRevoked);
         long limit = Math.min(environment().options().maxMessageBytes(), opened.maxMessageBytes());
         LinkProperties properties = new LinkProperties()
                 .put(LinkProperties.NODE, operations.nodeId())
