@@ -98,7 +98,7 @@ final class JournalReader implements JournalWorkerScheduler.Step {
                     return;
                 }
                 readAheadBytes = readAhead(request, i);
-                if (!read(segment, position, request)) {
+                if (!readWithRetry(segment, position, request)) {
                     return;
                 }
             } catch (IOException e) {
@@ -155,6 +155,17 @@ final class JournalReader implements JournalWorkerScheduler.Step {
 
     private static IOException segmentDeleted(long position) {
         return new IOException("cannot read journal position " + position + ": its segment was deleted");
+    }
+
+    /** The caller removes a corrupt message, so one faulty read, which the window may have cached, is not proof. */
+    private boolean readWithRetry(JournalSegment segment, long position, JournalReadRequest request)
+            throws IOException {
+        try {
+            return read(segment, position, request);
+        } catch (CorruptJournalException e) {
+            windowSegment = null;
+            return read(segment, position, request);
+        }
     }
 
     private boolean read(JournalSegment segment, long position, JournalReadRequest request) throws IOException {

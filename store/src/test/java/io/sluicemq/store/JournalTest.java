@@ -213,6 +213,18 @@ class JournalTest {
     }
 
     @Test
+    void shouldNotReportCorruptionAfterOneFaultyRead() throws IOException {
+        SimulatedJournal journal = SimulatedJournal.started(disk);
+        long position = journal.append(1, "intact");
+        journal.run();
+        disk.corruptNextRead();
+        List<String> seen = new ArrayList<>();
+        journal.loop.run(() -> journal.client.read(new long[] {position}, 0, 1, collect(seen)));
+        journal.run();
+        assertThat(seen).containsExactly("intact", "done 1");
+    }
+
+    @Test
     void shouldReportACorruptRecordOnRead() throws IOException {
         SimulatedJournal journal = SimulatedJournal.started(disk);
         long position = journal.append(1, "to be damaged");

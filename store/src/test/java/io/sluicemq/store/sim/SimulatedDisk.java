@@ -46,6 +46,7 @@ public final class SimulatedDisk implements Disk {
     private long failSyncAt = Long.MAX_VALUE;
     private long failWriteAt = Long.MAX_VALUE;
     private boolean failReads;
+    private boolean corruptNextRead;
     private int epoch;
 
     /** The visible and the durable contents of a file. */
@@ -75,6 +76,11 @@ public final class SimulatedDisk implements Disk {
     /** Enables or disables read failures. */
     public synchronized void failReads(boolean fail) {
         failReads = fail;
+    }
+
+    /** Makes the next read return zeros, without changing the file. */
+    public synchronized void corruptNextRead() {
+        corruptNextRead = true;
     }
 
     public synchronized long syncs() {
@@ -289,7 +295,8 @@ public final class SimulatedDisk implements Disk {
                     throw new IOException("simulated failure of a read");
                 }
                 int count = (int) Math.max(0, Math.min(target.remaining(), content.seen.length - offset));
-                target.put(content.seen, (int) offset, count);
+                target.put(corruptNextRead ? new byte[content.seen.length] : content.seen, (int) offset, count);
+                corruptNextRead = false;
                 return count;
             }
         }
