@@ -19,6 +19,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
@@ -77,8 +78,8 @@ public final class BrokerLinkEngine implements LinkAdmin {
         return inDoubt;
     }
 
-    LoginRetryLimiter loginRetries() {
-        return loginRetries;
+    void withLoginRetries(Consumer<LoginRetryLimiter> task) {
+        home.execute(() -> task.accept(loginRetries));
     }
 
     LinkReports reports() {

@@ -123,7 +123,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     public boolean onOpened(LinkedPeer opened) {
         open = !stopped && hostname.equals(hostnameFor(opened.dialect()));
         if (open) {
-            engine.loginRetries().remove(entry.name());
+            engine.withLoginRetries(limiter -> limiter.remove(entry.name()));
             timer.start(STABLE_NANOS, () -> {
                 logged.clear();
                 backoff.reset();
@@ -165,9 +165,20 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
             LogEvent.PEER_UNAVAILABLE.log(LOG, "No connection for {} to {}: {}", entry.label(), url(), cause);
         }
         urlIndex = (urlIndex + 1) % config.peer().urls().size();
-        boolean loginFailed = cause.startsWith(OutboundLogin.FAILURE_PREFIX);
-        long minNanos = loginFailed ? engine.loginRetries().onFailure(entry.name()) : 0;
-        timer.start(Math.max(minNanos, backoff.nextNanos()), this::connect);
+        if (cause.startsWith(OutboundLogin.FAILURE_PREFIX)) {
+            engine.withLoginRetries(limiter -> {
+                long minNanos = limiter.onFailure(entry.name());
+                loop.execute(() -> connectLater(minNanos));
+            });
+        } else {
+            connectLater(0);
+        }
+    }
+
+    private void connectLater(long minNanos) {
+        if (!stopped) {
+            timer.start(Math.max(minNanos, backoff.nextNanos()), this::connect);
+        }
     }
 
     @Override
@@ -183,7 +194,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     @Override
     public CompletableFuture<Void> stop() {
         stopped = true;
-        engine.loginRetries().remove(entry.name());
+        engine.withLoginRetries(limiter -> limiter.remove(entry.name()));
         timer.cancel();
         if (open) {
             return peer.stop();
