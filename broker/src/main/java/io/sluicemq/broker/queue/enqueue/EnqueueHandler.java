@@ -148,7 +148,7 @@ public final class EnqueueHandler {
             dequeue.releaseRejected(message, position, share, reserved);
             return false;
         }
-        if (queue.isRemoved() || isExcludedByNoLocal(message.publisher())) {
+        if (queue.isRemoved() || (options.noLocal() && isExcludedByNoLocal(message.publisher()))) {
             dequeue.releaseRejected(message, position, share, true);
             return false;
         }
