@@ -156,4 +156,14 @@ class MatchingWorkTest {
 
         assertThat(client.depth("dead")).isEqualTo(100);
     }
+
+    @Test
+    void shouldReportAMessageThatASubscriptionDropsAtTheLimit() {
+        client.declares("q", Map.of("x-filter", "" + (MessageFilter.MAX_COST + 1)));
+
+        client.publishesConfirmed(message("", "q", "m0")).result();
+
+        assertThat(broker.counters().refusedByUserLimit()).isOne();
+        assertThat(broker.counters().droppedByRejection()).isOne();
+    }
 }

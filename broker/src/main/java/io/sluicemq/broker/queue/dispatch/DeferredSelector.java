@@ -46,8 +46,10 @@ final class DeferredSelector {
                 return entry;
             }
             if (cost > MessageFilter.MAX_COST) {
-                queue.metrics().onLimitExceeded(
-                        "selector of " + queue + " over the matching work limit; the queue rejects the message");
+                String outcome = queue.options().deadLetters(DeadLetterEvent.Reason.REJECTED)
+                        ? "the message is dead-lettered"
+                        : "the message is dropped because the queue has no dead-letter address";
+                queue.metrics().onLimitExceeded("selector of " + queue + " over the matching work limit; " + outcome);
                 dequeue.evict(entry, DeadLetterEvent.Reason.REJECTED);
             } else if (pay(cost)) {
                 if (queue.options().filter().matches(entry.message)) {
