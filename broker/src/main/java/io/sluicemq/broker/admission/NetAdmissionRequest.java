@@ -3,6 +3,7 @@ package io.sluicemq.broker.admission;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.base.Loop;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -18,6 +19,9 @@ import java.util.Set;
  * A request that also removes messages, and therefore reserves only its net growth in each account. The capacity of the
  * removed messages is transferred to the new ones without being released, so no other producer can take it and no
  * account exceeds its limit.
+ *
+ * <p>A dead letter is the exception, because it keeps its capacity until it reaches its target. The request may
+ * overdraw a blocking address by that amount; otherwise it would wait for capacity that only it can free.
  */
 public abstract class NetAdmissionRequest extends AdmissionRequest {
 
@@ -25,6 +29,8 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
     private static final class Change {
         private long bytes;
         private long messages;
+        private long overdraftBytes;
+        private long overdraftMessages;
         private boolean removes;
         private boolean taken;
 
@@ -47,6 +53,9 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
 
     /** The unacknowledged entries that the request removes when it is applied. */
     protected abstract List<QueueEntry> removedEntries();
+
+    /** The unacknowledged entries that the request dead-letters when it is applied. */
+    protected abstract List<QueueEntry> deadLetteredEntries();
 
     /** A message that is dead-lettered frees nothing yet: it counts against its queue until it reaches its target. */
     protected static boolean freesCapacity(QueueEntry entry, Delivery.Outcome outcome) {
@@ -94,6 +103,37 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
         }
         if (!changes.isEmpty()) {
             subtractRemovedEntries();
+            subtractDeadLetters();
+        }
+    }
+
+    /** The virtual host's account gets no overdraft, because a dead letter stays in it. */
+    private void subtractDeadLetters() {
+        Map<ExchangeUsageCharge, Integer> copies = new LinkedHashMap<>();
+        for (QueueEntry entry : deadLetteredEntries()) {
+            allowOverdraft(((QueueContext) entry.queue).account(), entry.message.sizeBytes());
+            if (entry.message.charge() instanceof ExchangeUsageCharge charge) {
+                copies.merge(charge, 1, Integer::sum);
+            }
+        }
+        copies.forEach((charge, count) -> {
+            if (charge.remainingQueues() == count) {
+                allowOverdraft(charge.account(), charge.remainingBytes());
+            }
+        });
+    }
+
+    private void allowOverdraft(CapacityAccount account, long sizeBytes) {
+        Change change = changes.get(account);
+        AddressFullPolicy policy = account.limits().policy();
+        if (change != null && (policy == AddressFullPolicy.BLOCK || policy == AddressFullPolicy.PAGE)) {
+            long bytes = Math.min(sizeBytes, change.neededBytes());
+            long messages = Math.min(1, change.neededMessages());
+            change.bytes -= bytes;
+            change.messages -= messages;
+            change.overdraftBytes += bytes;
+            change.overdraftMessages += messages;
+            change.removes = true;
         }
     }
 
@@ -156,6 +196,9 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
         transferredEntries.forEach(QueueEntry::markCapacityTransferred);
         transferredCharges.forEach(ExchangeUsageCharge::markTransferred);
         changes.forEach((account, change) -> {
+            if (change.overdraftBytes > 0 || change.overdraftMessages > 0) {
+                account.overdraw(change.overdraftBytes, change.overdraftMessages);
+            }
             if (change.bytes < 0 || change.messages < 0) {
                 account.refund(here, Math.max(0, -change.bytes), Math.max(0, -change.messages), null);
             }

@@ -298,6 +298,11 @@ public final class CapacityAccount {
         return attempt == BoundedUsage.AcquireResult.ACQUIRED;
     }
 
+    /** Like {@link #take}, but succeeds even above the limit. */
+    public void overdraw(long bytes, long messages) {
+        usage.acquire(bytes, messages);
+    }
+
     /** Reverses {@link #take}; pass the same grant. */
     public void refund(Loop loop, long bytes, long messages, Grant grant) {
         if (grant != null && grant.account == this) {

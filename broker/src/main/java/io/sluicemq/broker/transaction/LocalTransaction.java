@@ -30,6 +30,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 
 /**
@@ -185,10 +186,20 @@ public final class LocalTransaction implements Transaction {
 
         @Override
         protected List<QueueEntry> removedEntries() {
+            return settledEntries((entry, outcome) -> freesCapacity(entry, outcome));
+        }
+
+        @Override
+        protected List<QueueEntry> deadLetteredEntries() {
+            return settledEntries(
+                    (entry, outcome) -> outcome == Delivery.Outcome.REJECTED && !freesCapacity(entry, outcome));
+        }
+
+        private List<QueueEntry> settledEntries(BiPredicate<QueueEntry, Delivery.Outcome> filter) {
             List<QueueEntry> entries = new ArrayList<>();
             for (PendingSettlement settlement : acks) {
                 for (Delivery delivery : settlement.deliveries()) {
-                    if (delivery.origin() instanceof QueueEntry entry && freesCapacity(entry, settlement.outcome())) {
+                    if (delivery.origin() instanceof QueueEntry entry && filter.test(entry, settlement.outcome())) {
                         entries.add(entry);
                     }
                 }
