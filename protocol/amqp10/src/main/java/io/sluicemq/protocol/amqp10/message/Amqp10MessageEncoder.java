@@ -4,7 +4,9 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.ChunkedOutput;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.OutputHold;
 import io.sluicemq.api.PortableMessage;
+import io.sluicemq.base.SharedArrayCache;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.function.BiConsumer;
@@ -24,6 +26,11 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
 
     private static final long MAX_TTL = 0xFFFF_FFFFL;
     private static final byte[] NO_BYTES = {};
+
+    /** Describes an array with all sections of a converted message except the header section. */
+    private record ConvertedLayout(int priority, int bodyFrom, int length) {}
+
+    private static final SharedArrayCache<Message, ConvertedLayout> CONVERTED = new SharedArrayCache<>();
 
     private final Amqp10ValueWriter prefix = new Amqp10ValueWriter(HEADER_BYTES);
     private byte[] head = NO_BYTES;
@@ -80,8 +87,21 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
     }
 
     private void otherFormat(Delivery delivery, Message message, long nowMillis) {
+        boolean large = message.bodyBytes() >= OutputHold.MIN_BYTES;
+        byte[] shared = large ? CONVERTED.get(message) : null;
+        if (shared != null) {
+            useShared(delivery, shared, nowMillis);
+            return;
+        }
         PortableMessage portable = message.format().toPortable(message);
-        header(delivery, portable.priority() == null ? -1 : portable.priority(), nowMillis);
+        int priority = portable.priority() == null ? -1 : portable.priority();
+        boolean typed = portable.body() instanceof PortableMessage.Body.Fields
+                || portable.body() instanceof PortableMessage.Body.Elements;
+        if (large && typed) {
+            useShared(delivery, convertShared(message, portable, priority), nowMillis);
+            return;
+        }
+        header(delivery, priority, nowMillis);
         PortableToAmqp10Converter.writeBeforeBody(prefix, portable, message);
         PortableMessage.Body.Data own = PortableToAmqp10Converter.writeBody(prefix, portable.body());
         head = NO_BYTES;
@@ -90,6 +110,27 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
         body = own.bytes();
         bodyFrom = own.from();
         bodyTo = own.from() + own.length();
+    }
+
+    /** A typed body must be encoded again, so all consumers of a large one share the result. */
+    private static byte[] convertShared(Message message, PortableMessage portable, int priority) {
+        // The margin usually saves the writer from doubling its array.
+        Amqp10ValueWriter out = new Amqp10ValueWriter(message.sizeBytes() + OutputHold.MIN_BYTES / 8);
+        PortableToAmqp10Converter.writeBeforeBody(out, portable, message);
+        int bodyStart = out.length();
+        PortableToAmqp10Converter.writeBody(out, portable.body());
+        return CONVERTED.share(message, out.bytes(), new ConvertedLayout(priority, bodyStart, out.length()));
+    }
+
+    private void useShared(Delivery delivery, byte[] sections, long nowMillis) {
+        ConvertedLayout layout = CONVERTED.metadataOf(sections);
+        header(delivery, layout.priority(), nowMillis);
+        head = sections;
+        headFrom = 0;
+        headTo = layout.bodyFrom();
+        body = sections;
+        bodyFrom = layout.bodyFrom();
+        bodyTo = layout.length();
     }
 
     private void ownFormat(Delivery delivery, Message message, long nowMillis) {
