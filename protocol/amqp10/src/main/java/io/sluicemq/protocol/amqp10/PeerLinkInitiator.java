@@ -177,6 +177,7 @@ final class PeerLinkInitiator implements PeerConnection {
         if (closeReason == null && error != null) {
             closeReason = Objects.requireNonNullElse(error.getDescription(), String.valueOf(error.getCondition()));
             refused = !ConnectionError.CONNECTION_FORCED.equals(error.getCondition());
+            handler.onError(error);
         }
     }
 

@@ -225,4 +225,24 @@ class LinkedTopicsTest extends LinkedBrokers {
         eventually(() -> assertThat(a.status().sent()).isEqualTo(1));
         keys.forEach(key -> b.awaitReady(key, key.equals("second") ? 1 : 0));
     }
+
+    @Test
+    void shouldStopCollectingForARemovedFederationButNotForAChangedOne() throws Exception {
+        Node a = start("a", "");
+        String federation = entry("federations", a.port(), "topics: [t]");
+        Node b = start("b", federation).declare("q");
+        b.channel.queueBind("q", TOPICS, "t");
+        awaitRouted(a, TOPICS, "t", true);
+
+        b.reload(entry("federations", a.port(), "topics: [t], remote-virtual-host: missing"));
+        eventually(() -> assertThat(b.status().state()).isEqualTo(LinkState.REFUSED));
+        assertThat(publish(a, TOPICS, "t", 1)).isTrue();
+        b.reload(federation);
+        awaitNumbers(b.consume("q", 0, true), 1);
+
+        b.reload("");
+        awaitRouted(a, TOPICS, "t", false);
+        b.reload(federation);
+        awaitRouted(a, TOPICS, "t", true);
+    }
 }

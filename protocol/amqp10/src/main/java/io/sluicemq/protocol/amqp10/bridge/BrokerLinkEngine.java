@@ -100,11 +100,21 @@ public final class BrokerLinkEngine implements LinkAdmin {
     public CompletableFuture<Void> apply(List<LinkConfig> configs) {
         return on(home, () -> {
             change = change.exceptionally(reportedToItsCaller -> null)
-                    .thenCompose(done -> on(home, () -> stopAll(configured.values().stream()
-                            .filter(dialer -> !configs.contains(dialer.config())))))
+                    .thenCompose(done -> on(home, () -> stopOutdated(configs)))
                     .thenCompose(done -> on(home, () -> start(configs)));
             return change;
         });
+    }
+
+    private CompletableFuture<Void> stopOutdated(List<LinkConfig> configs) {
+        List<CompletableFuture<?>> steps = new ArrayList<>();
+        configured.forEach((name, dialer) -> {
+            if (!configs.contains(dialer.config())) {
+                boolean removed = configs.stream().noneMatch(config -> config.name().equals(name));
+                steps.add(on(dialer.loop(), () -> dialer.stop(removed)));
+            }
+        });
+        return allOf(steps);
     }
 
     private CompletableFuture<Void> start(List<LinkConfig> configs) {

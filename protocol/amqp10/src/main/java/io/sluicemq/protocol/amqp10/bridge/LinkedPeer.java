@@ -69,6 +69,9 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
         }
     }
 
+    /** The close condition with which the initiator announces that it will not reconnect. */
+    private static final Symbol ENTRY_REMOVED = LinkProperties.key("entry-removed");
+
     private final BrokerLinkEngine engine;
     private final LinkEntry entry;
     private final Loop loop;
@@ -431,11 +434,25 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
 
     @Override
     public CompletableFuture<Void> stop() {
+        return stop(false);
+    }
+
+    /** @param removed whether the entry was removed, so that the peer must stop collecting topic messages for it */
+    CompletableFuture<Void> stop(boolean removed) {
         if (running) {
-            drainTimeout.start(DRAIN_NANOS, () -> connection.close(null));
-            stopRoutes(() -> connection.close(null));
+            ErrorCondition error =
+                    removed && !isForeign() ? new ErrorCondition(ENTRY_REMOVED, "the entry was removed") : null;
+            drainTimeout.start(DRAIN_NANOS, () -> connection.close(error));
+            stopRoutes(() -> connection.close(error));
         }
         return closed;
+    }
+
+    @Override
+    public void onError(ErrorCondition error) {
+        if (running && !entry.configuredHere() && ENTRY_REMOVED.equals(error.getCondition())) {
+            topics.retireQueues(queue -> true);
+        }
     }
 
     @Override

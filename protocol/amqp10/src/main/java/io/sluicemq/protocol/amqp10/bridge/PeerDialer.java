@@ -193,11 +193,16 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
 
     @Override
     public CompletableFuture<Void> stop() {
+        return stop(false);
+    }
+
+    /** @param removed whether the configuration no longer has an entry with this name */
+    CompletableFuture<Void> stop(boolean removed) {
         stopped = true;
         engine.withLoginRetries(limiter -> limiter.remove(entry.name()));
         timer.cancel();
         if (open) {
-            return peer.stop();
+            return peer.stop(removed);
         }
         if (transport != null) {
             transport.abort();

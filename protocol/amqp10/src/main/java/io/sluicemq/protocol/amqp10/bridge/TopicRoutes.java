@@ -7,6 +7,7 @@ import io.sluicemq.base.LoopOwned;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import org.apache.qpid.protonj2.types.Symbol;
 
 /**
@@ -52,11 +53,17 @@ final class TopicRoutes {
             }
         }
         if (!entry.configuredHere()) {
-            String virtualHost = peer.session().virtualHost();
-            peer.environment().broker().retireLinkQueues(peer.loop(), (host, queue) -> host.equals(virtualHost)
-                    && entry.key().equals(LinkQueueSpec.linkOf(queue))
-                    && !names.uses(queue.name()));
+            retireQueues(queue -> !names.uses(queue));
         }
+    }
+
+    /** Stops collecting messages in those of the entry's topic queues whose names match. */
+    void retireQueues(Predicate<String> obsolete) {
+        String virtualHost = peer.session().virtualHost();
+        String link = peer.entry().key();
+        peer.environment().broker().retireLinkQueues(peer.loop(), (host, queue) -> host.equals(virtualHost)
+                && link.equals(LinkQueueSpec.linkOf(queue))
+                && obsolete.test(queue.name()));
     }
 
     private static QueueDemand demand(boolean subscribers) {

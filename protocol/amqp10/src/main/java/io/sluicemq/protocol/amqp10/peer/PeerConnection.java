@@ -37,6 +37,9 @@ public interface PeerConnection {
         /** Returns the handler for a link that the peer initiates, or throws to refuse the link. */
         PeerLink.Handler onAttach(Attach request) throws Amqp10Exception;
 
+        /** Receives the error with which either side ends the connection, before {@link #onClosed}. */
+        void onError(ErrorCondition error);
+
         /**
          * Called once when the connection ends or fails to open, before its links end.
          *
