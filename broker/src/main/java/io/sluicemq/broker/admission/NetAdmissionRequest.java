@@ -111,8 +111,8 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
     private void subtractDeadLetters() {
         Map<ExchangeUsageCharge, Integer> copies = new LinkedHashMap<>();
         for (QueueEntry entry : deadLetteredEntries()) {
-            allowOverdraft(((QueueContext) entry.queue).account(), entry.message.sizeBytes());
-            if (entry.message.charge() instanceof ExchangeUsageCharge charge) {
+            allowOverdraft(((QueueContext) entry.owner()).account(), entry.windowBytes());
+            if (entry.charge() instanceof ExchangeUsageCharge charge) {
                 copies.merge(charge, 1, Integer::sum);
             }
         }
