@@ -44,7 +44,9 @@
     <test.module.flags/>
     <!-- Raised in modules that the rest of the build waits for. -->
     <integration.forks>1</integration.forks>
-    <test.jvm.flags>${test.module.flags} -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</test.jvm.flags>
+    <!-- Saves short-lived JVMs page faults and full collections. Huge pages are ignored where they are unavailable. -->
+    <test.memory>-XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Xlog:pagesize=off -XX:MetaspaceSize=256m</test.memory>
+    <test.jvm.flags>${test.module.flags} ${test.memory} -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</test.jvm.flags>
     <!-- Set by JaCoCo in the coverage profile. -->
     <coverage.agent/>
     <junit.parameters>

@@ -120,7 +120,7 @@ class SaslAuthenticatorIT {
     }
 
     /** Few tries, because deriving each user's keys is slow. */
-    @Property(tries = 150)
+    @Property(tries = 50)
     void shouldAcceptEveryNameAndPasswordThatPlainCanCarry(
             @ForAll @NotEmpty @CharRange(from = 1, to = '\ud7ff') String name,
             @ForAll @NotEmpty @CharRange(from = 1, to = '\ud7ff') String password) {

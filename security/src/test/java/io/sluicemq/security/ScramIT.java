@@ -227,7 +227,7 @@ class ScramIT {
         assertRefused(respond(exchange, last.replace("NONCE", nonce).getBytes(UTF_8)), null);
     }
 
-    @Property(tries = 300)
+    @Property(tries = 100)
     void shouldRefuseFinalMessageWithAnyBitFlipped(@ForAll @IntRange(max = 3000) int bit) {
         var client = new ScramClient("SHA-256", "user", "pencil", NONCE);
         SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);

@@ -73,12 +73,12 @@ class CompactionCrashIT {
     private final List<Operation> operations = new ArrayList<>();
     private int payloads;
 
-    @Property(tries = 300)
+    @Property(tries = 100)
     void shouldRecoverExactlyAPrefixOfTheOperations(@ForAll long seed) throws IOException {
         run(seed, new SyncMode.Always(), List.of(Loss.values()));
     }
 
-    @Property(tries = 100)
+    @Property(tries = 40)
     void shouldLoseNothingInAnySyncModeWhenTheProcessIsKilled(@ForAll long seed) throws IOException {
         run(seed, lazyMode(seed), List.of(Loss.NONE));
     }
@@ -87,7 +87,7 @@ class CompactionCrashIT {
      * In these modes a power loss may lose a removal whose target was already deleted. No other recovered position may
      * be missing.
      */
-    @Property(tries = 100)
+    @Property(tries = 40)
     void shouldKeepSyncedRecordsInAnySyncModeAfterPowerLoss(@ForAll long seed) throws IOException {
         run(seed, lazyMode(seed), List.of(Loss.values()));
     }

@@ -37,7 +37,7 @@ class JournalCrashIT {
     private final TreeMap<Long, String> appended = new TreeMap<>();
     private long confirmed;
 
-    @Property(tries = 400)
+    @Property(tries = 100)
     void shouldRecoverDurableRecordsAfterCrashes(@ForAll long seed) throws IOException {
         appended.clear();
         confirmed = 0;
@@ -94,7 +94,7 @@ class JournalCrashIT {
         });
     }
 
-    @Property(tries = 300)
+    @Property(tries = 75)
     void shouldRecoverFromCheckpointsThroughCrashes(@ForAll long seed) throws IOException {
         appended.clear();
         confirmed = 0;

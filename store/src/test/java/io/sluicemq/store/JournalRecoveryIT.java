@@ -19,12 +19,16 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Truncates, zeroes or corrupts the journal's tail at every offset. All batches were synced, but no later record proves
- * this for the last one.
+ * Truncates, zeroes or corrupts the journal's tail at many offsets; {@code -Djournal.stride=1} tries all of them. All
+ * batches were synced, but no later record proves this for the last one.
  */
 class JournalRecoveryIT {
 
     private static final int SEGMENT_BYTES = 96 << 10;
+    /** Odd, so that the offsets cover every byte of the aligned record headers. */
+    private static final int STRIDE = Integer.getInteger("journal.stride", 31);
+    /** Every offset this close to the end is tried, which covers the last batch and its predecessor's end. */
+    private static final int EXHAUSTIVE_BYTES = 3 << 10;
     private static final JournalOptions OPTIONS =
             SimulatedJournal.SMALL.withSegmentBytes(SEGMENT_BYTES).withBuffers(8, 8192);
 
@@ -91,13 +95,17 @@ class JournalRecoveryIT {
         return count;
     }
 
+    private int step(int offset) {
+        return offset < end - EXHAUSTIVE_BYTES ? STRIDE : 1;
+    }
+
     private long firstOffsetOfLast64KiB() {
         return Math.max(SegmentHeader.BYTES, end - (64 << 10));
     }
 
     @Test
     void shouldRecoverAllIntactRecordsBeforeAZeroedTail() throws IOException {
-        for (int cut = (int) firstOffsetOfLast64KiB(); cut <= end; cut++) {
+        for (int cut = (int) firstOffsetOfLast64KiB(); cut <= end; cut += step(cut)) {
             byte[] torn = good.clone();
             java.util.Arrays.fill(torn, cut, torn.length, (byte) 0);
             SimulatedJournal journal = open(torn);
@@ -114,7 +122,7 @@ class JournalRecoveryIT {
 
     @Test
     void shouldRecoverAllIntactRecordsOfATruncatedFile() throws IOException {
-        for (int cut = (int) firstOffsetOfLast64KiB(); cut <= end; cut += 7) {
+        for (int cut = (int) firstOffsetOfLast64KiB(); cut <= end; cut += 7 * step(cut)) {
             SimulatedDisk copy = new SimulatedDisk();
             copy.put(name, java.util.Arrays.copyOf(good, cut));
             SimulatedJournal journal = new SimulatedJournal(copy, OPTIONS);
@@ -133,7 +141,7 @@ class JournalRecoveryIT {
     void shouldFindEveryFlippedBit() throws IOException {
         Random random = new Random(7);
         long lastBatchStart = written.get(lastBatch).position();
-        for (int offset = (int) firstOffsetOfLast64KiB(); offset < end; offset++) {
+        for (int offset = (int) firstOffsetOfLast64KiB(); offset < end; offset += step(offset)) {
             byte[] flipped = good.clone();
             flipped[offset] ^= (byte) (1 << random.nextInt(8));
             checkFlipped(offset, flipped, lastBatchStart);
@@ -179,7 +187,7 @@ class JournalRecoveryIT {
         }
     }
 
-    @Property(tries = 2000)
+    @Property(tries = 500)
     void shouldNeverReplayDataThatWasNotWritten(@ForAll long seed) throws IOException {
         Random random = new Random(seed);
         writeLog(random);

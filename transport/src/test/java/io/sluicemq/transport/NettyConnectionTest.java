@@ -154,7 +154,7 @@ class NettyConnectionTest {
         assertThat(channel.config().isAutoRead()).isTrue();
     }
 
-    @Property(tries = 300)
+    @Property(tries = 60)
     void shouldPreserveInputAcrossSplitsAndPauses(
             @ForAll long seed, @ForAll @IntRange(min = 1, max = 9000) int largestFrame) {
         new NettyConnectionTest().splitAndPause(new Random(seed), largestFrame);

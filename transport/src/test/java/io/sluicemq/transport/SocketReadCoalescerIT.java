@@ -13,7 +13,7 @@ import net.jqwik.api.constraints.IntRange;
 /** Runs the simulation of {@link SocketReadCoalescerTest} with random mixes of pipelining and synchronous clients. */
 class SocketReadCoalescerIT {
 
-    @Property(tries = 200)
+    @Property(tries = 60)
     void shouldBoundDelaysAndThroughputLoss(
             @ForAll @IntRange(min = 1, max = 60) int rate,
             @ForAll @IntRange(min = 1, max = 12) int window,

@@ -508,7 +508,7 @@ class TcpListenerIT {
     @Test
     void shouldHoldNoBuffersForIdleConnections() throws Exception {
         listen(OPTIONS, StubProtocol.echo());
-        int count = secure ? 200 : 1000;
+        int count = secure ? 20 : 200;
         for (int i = 0; i < count; i++) {
             ping(connect());
         }

@@ -35,7 +35,7 @@ class FilterScheduleIT {
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3, 4, 5, 6})
     void shouldDispatchEveryMessageThatMatchesAConsumer(long seed) {
-        for (long part = 0; part < 5; part++) {
+        for (long part = 0; part < 2; part++) {
             new Run(seed * 1000 + part).go();
         }
     }

@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
@@ -41,11 +43,11 @@ class SourceConventionsTest {
     }
 
     private static List<String> unusedImports(String source) {
-        String body = IMPORT.matcher(source).replaceAll("");
+        Set<String> words = new HashSet<>(List.of(IMPORT.matcher(source).replaceAll("").split("\\W+")));
         List<String> unused = new ArrayList<>();
         Matcher matcher = IMPORT.matcher(source);
         while (matcher.find()) {
-            if (!Pattern.compile("\\b" + matcher.group(1) + "\\b").matcher(body).find()) {
+            if (!words.contains(matcher.group(1))) {
                 unused.add(matcher.group());
             }
         }

@@ -78,10 +78,6 @@ public final class HeapMeasuredBroker implements AutoCloseable {
     private static HeapMeasuredBroker start(int heapMebibytes, List<String> arguments) throws IOException {
         List<String> options = new ArrayList<>(List.of("-Xmx" + heapMebibytes + "m", LOGGING));
         options.add("-XX:+ExitOnOutOfMemoryError");
-        // Inherit the JIT level: tests favour startup time, full campaigns peak speed.
-        if (ManagementFactory.getRuntimeMXBean().getInputArguments().contains(ChildJvm.QUICK_JIT)) {
-            options.add(ChildJvm.QUICK_JIT);
-        }
         ProcessBuilder builder = ChildJvm.builder(options, HeapMeasuredBroker.class, arguments);
         return new HeapMeasuredBroker(
                 builder.redirectError(ProcessBuilder.Redirect.INHERIT).start(),

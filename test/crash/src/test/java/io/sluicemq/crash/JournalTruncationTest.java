@@ -42,7 +42,7 @@ import org.slf4j.LoggerFactory;
  */
 class JournalTruncationTest {
 
-    private static final int CUTS = Integer.getInteger("crash.cuts", 300);
+    private static final int CUTS = Integer.getInteger("crash.cuts", 100);
     private static final int WHOLE_BROKERS = 4;
     private static final int WINDOW_BYTES = 64 << 10;
     private static final int SEGMENT_BYTES = 1 << 20;

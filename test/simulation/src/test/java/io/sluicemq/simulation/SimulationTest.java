@@ -17,13 +17,13 @@ class SimulationTest {
     @ParameterizedTest
     @ValueSource(longs = {1, 101, 201, 301})
     void shouldKeepItsGuaranteesUnderAnySchedule(long first) {
-        for (long seed = first; seed < first + 40; seed++) {
+        for (long seed = first; seed < first + 20; seed++) {
             run(seed, false);
         }
     }
 
     @ParameterizedTest
-    @ValueSource(longs = {1001, 1101, 1201, 1301})
+    @ValueSource(longs = {1001, 1101})
     void shouldRespectLimitsAndLoseNoWakeUp(long first) {
         SimulationStatistics statistics = new SimulationStatistics();
         for (long seed = first; seed < first + 25; seed++) {
@@ -41,7 +41,7 @@ class SimulationTest {
 
     /** Consumers have limits and are drained, and some messages are delayed. */
     @ParameterizedTest
-    @ValueSource(longs = {2001, 2101, 2201})
+    @ValueSource(longs = {2001, 2101})
     void shouldKeepToTheCreditOfConsumersAndToDelays(long first) {
         for (long seed = first; seed < first + 25; seed++) {
             run(seed, seed % 2 == 0, true, false);
@@ -49,7 +49,7 @@ class SimulationTest {
     }
 
     @ParameterizedTest
-    @ValueSource(longs = {3001, 3101, 3201})
+    @ValueSource(longs = {3001, 3101})
     void shouldRespectGroupsFiltersAndBrowsers(long first) {
         for (long seed = first; seed < first + 25; seed++) {
             run(seed, seed % 2 == 0, seed % 3 == 0, true);

@@ -64,6 +64,11 @@ public final class TestCertificates {
     private void keytool(String... args) {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "keytool").toString());
+        command.addAll(List.of("-J" + ChildJvm.QUICK_JIT, "-J-XX:+UseSerialGC"));
+        // The password protects nothing, and key derivation would dominate every use of the store.
+        for (String use : List.of("keyPbe", "certPbe", "mac")) {
+            command.add("-J-Dkeystore.pkcs12." + use + "IterationCount=1");
+        }
         command.addAll(List.of(args));
         command.addAll(List.of(
                 "-keyalg", "EC", "-groupname", "secp256r1", "-keystore", store.toString(), "-storetype", "PKCS12",

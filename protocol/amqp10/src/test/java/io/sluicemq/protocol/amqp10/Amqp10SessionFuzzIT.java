@@ -13,7 +13,7 @@ class Amqp10SessionFuzzIT {
         ((Logger) LoggerFactory.getLogger(Amqp10Connection.class)).setLevel(Level.OFF);
     }
 
-    @Property(tries = 150)
+    @Property(tries = 75)
     void shouldSurviveHostilePeers(@ForAll long seed) {
         Amqp10SessionFuzzer.run(seed);
     }

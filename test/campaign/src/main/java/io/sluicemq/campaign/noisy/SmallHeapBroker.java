@@ -6,6 +6,7 @@ import io.sluicemq.testkit.ChildJvm;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.management.ManagementFactory;
+import java.lang.management.MemoryType;
 import java.net.URI;
 import java.net.URLConnection;
 import java.nio.charset.StandardCharsets;
@@ -145,7 +146,11 @@ final class SmallHeapBroker implements AutoCloseable {
                     case FAILED_TASKS -> broker.failedTasks();
                     case LIVE_HEAP_BYTES -> {
                         System.gc();
-                        yield ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
+                        // The current usage would include whatever the bystanders have caused since.
+                        yield ManagementFactory.getMemoryPoolMXBeans().stream()
+                                .filter(pool -> pool.getType() == MemoryType.HEAP)
+                                .mapToLong(pool -> pool.getCollectionUsage().getUsed())
+                                .sum();
                     }
                     default -> throw new IllegalArgumentException("unknown request: " + request);
                 });

@@ -9,6 +9,7 @@ import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.config.StorageConfigKeys;
 import jakarta.jms.Session;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -93,8 +94,8 @@ abstract class LinkedBrokers {
 
         private Node(String name, String yaml) throws Exception {
             file = Files.writeString(directory.resolve(name + ".yaml"), yaml);
-            broker = closing(
-                    SluiceMQ.builder().config(file).port(0).ioThreads(2).data(directory.resolve(name)).start());
+            broker = closing(SluiceMQ.builder().config(file).port(0).ioThreads(2).data(directory.resolve(name))
+                    .storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20).start());
             ConnectionFactory factory = new ConnectionFactory();
             factory.setHost("127.0.0.1");
             factory.setPort(port());

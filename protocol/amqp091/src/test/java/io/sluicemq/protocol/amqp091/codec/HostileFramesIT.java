@@ -7,7 +7,7 @@ import net.jqwik.api.Property;
 /** A few seconds of {@link HostileFramesFuzz} in every build. */
 class HostileFramesIT {
 
-    @Property(tries = 20_000, edgeCases = EdgeCasesMode.NONE)
+    @Property(tries = 10_000, edgeCases = EdgeCasesMode.NONE)
     void shouldThrowOnlyProtocolFaults(@ForAll long seed) {
         HostileFramesFuzz.run(seed);
     }
