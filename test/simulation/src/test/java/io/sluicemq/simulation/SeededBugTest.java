@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 
 /** Verifies that the simulation detects deliberately injected bugs. */
@@ -40,16 +41,18 @@ class SeededBugTest {
     /** Rarely observable: most links spend their credit before quiescence. */
     @Test
     void shouldDetectALostCreditRecall() {
-        Outcome outcome = withFaultyLoops(FaultyLoop.Bug.LOST_RECALL, 3 * SEEDS);
+        String violation = "despite idle credit for";
+        Outcome outcome = withFaultyLoops(FaultyLoop.Bug.LOST_RECALL, 3 * SEEDS,
+                soFar -> soFar.struck > SEEDS && soFar.found.stream().anyMatch(report -> report.contains(violation)));
         assertThat(outcome.struck).isGreaterThan(SEEDS);
-        assertThat(outcome.found).anySatisfy(report -> assertThat(report).contains("despite idle credit for"));
+        assertThat(outcome.found).anySatisfy(report -> assertThat(report).contains(violation));
     }
 
     private static Outcome withFaultyLoops(FaultyLoop.Bug bug) {
-        return withFaultyLoops(bug, SEEDS);
+        return withFaultyLoops(bug, SEEDS, soFar -> false);
     }
 
-    private static Outcome withFaultyLoops(FaultyLoop.Bug bug, int seeds) {
+    private static Outcome withFaultyLoops(FaultyLoop.Bug bug, int seeds, Predicate<Outcome> enough) {
         int struck = 0;
         List<String> found = new ArrayList<>();
         // Whether a seed blocks a producer at all changes with the broker's scheduling, so a few more may be needed.
@@ -62,6 +65,9 @@ class SeededBugTest {
             }));
             struck += loops.stream().anyMatch(loop -> loop.hits() > 0) ? 1 : 0;
             found.addAll(reports);
+            if (enough.test(new Outcome(struck, found))) {
+                break;
+            }
         }
         return new Outcome(struck, found);
     }
