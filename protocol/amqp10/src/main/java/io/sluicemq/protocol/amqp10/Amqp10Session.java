@@ -53,8 +53,13 @@ final class Amqp10Session {
         ENDED
     }
 
-    /** The window size in transfer frames. */
-    private static final int INCOMING_WINDOW = 2048;
+    /**
+     * The window size in transfer frames; 8 GiB at the default frame size. Clients should not exhaust it: when the
+     * window reopens, Qpid JMS 2.7 may leave its last frames unflushed. Link credit and read pauses bound memory.
+     */
+    private static final int INCOMING_WINDOW = 65_536;
+
+    private static final int REPLENISH_AFTER_FRAMES = 1024;
 
     /** Estimated memory per link, excluding its attach frame. */
     private static final int LINK_BYTES = 2304;
@@ -374,7 +379,7 @@ final class Amqp10Session {
     }
 
     private void openWindow() {
-        if (incomingWindow <= INCOMING_WINDOW / 2 && windowPauses == 0 && isOpen()) {
+        if (incomingWindow <= INCOMING_WINDOW - REPLENISH_AFTER_FRAMES && windowPauses == 0 && isOpen()) {
             incomingWindow = INCOMING_WINDOW;
             sendFlow();
         }

@@ -142,8 +142,9 @@ class Amqp10SessionTest {
         int window = (int) peer.begin(0).getIncomingWindow();
         peer.attachSender(0, "q");
         long reported = window;
-        for (int i = 0; i < 3 * window; i++) {
-            assertThat(reported - i).as("window left").isPositive();
+        for (int i = 0; i < 6000; i++) {
+            // Qpid JMS can stall after exhausting the window, so it must cover gigabytes of asynchronous sends.
+            assertThat(reported - i).as("window left").isGreaterThan(64_000);
             peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, i).setSettled(true),
                     Amqp10TestPeer.message("x")));
             for (Frame frame : peer.frames()) {
@@ -156,13 +157,14 @@ class Amqp10SessionTest {
 
     @Test
     void shouldReplenishWindowEvenIfPeerDoesNotRead() {
-        int window = (int) peer.begin(0).getIncomingWindow();
+        peer.begin(0);
         peer.attachSender(0, "q");
         List<byte[]> frames = new ArrayList<>();
         frames.add(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setMore(true),
-                Amqp10TestPeer.message(new byte[window * 2])));
-        for (int i = 0; i < window * 2; i++) {
-            frames.add(Amqp10TestFrames.frame(0, new Transfer().setHandle(0).setMore(true)));
+                Amqp10TestPeer.message(new byte[4096])));
+        byte[] continuation = Amqp10TestFrames.frame(0, new Transfer().setHandle(0).setMore(true));
+        for (int i = 0; i < 4096; i++) {
+            frames.add(continuation);
         }
         // The window is replenished as frames arrive, whether or not the peer reads the flows.
         peer.send(frames.toArray(byte[][]::new));
