@@ -26,6 +26,7 @@ final class RouteCache {
 
     private static final int SLOTS = 64;
     private static final int MAX_TARGETS = 64;
+
     private static final class Entry {
         String exchange;
         String routingKey;

@@ -192,7 +192,8 @@ final class SimulatedNode {
         StringBuilder text = new StringBuilder("broker " + index + ": " + client.consumers + ", " + journal.state());
         for (Queue queue : new EngineInspector(engine).queues()) {
             if (queue.ready() + queue.unsettled() > 0) {
-                text.append("\n  " + queue.name() + ": " + queue.ready() + " ready, " + queue.unsettled() + " unsettled");
+                text.append(
+                        "\n  " + queue.name() + ": " + queue.ready() + " ready, " + queue.unsettled() + " unsettled");
             }
         }
         if (group.failures().count() == 0) {
