@@ -50,7 +50,7 @@ class RestartTest {
 
     private KillableBrokerProcess start() throws Exception {
         starts++;
-        return KillableBrokerProcess.start(log(), "--data", data().toString(), "--set", "storage.segment-size=8MiB");
+        return KillableBrokerProcess.start(log(), "--data", data().toString());
     }
 
     private static List<Long> numbers(int from, int to) {
