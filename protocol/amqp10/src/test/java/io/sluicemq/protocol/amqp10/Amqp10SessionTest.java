@@ -157,13 +157,13 @@ class Amqp10SessionTest {
 
     @Test
     void shouldReplenishWindowEvenIfPeerDoesNotRead() {
-        peer.begin(0);
+        int window = (int) peer.begin(0).getIncomingWindow();
         peer.attachSender(0, "q");
         List<byte[]> frames = new ArrayList<>();
         frames.add(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setMore(true),
                 Amqp10TestPeer.message(new byte[4096])));
         byte[] continuation = Amqp10TestFrames.frame(0, new Transfer().setHandle(0).setMore(true));
-        for (int i = 0; i < 4096; i++) {
+        for (int i = 0; i < window * 2; i++) {
             frames.add(continuation);
         }
         // The window is replenished as frames arrive, whether or not the peer reads the flows.
