@@ -46,7 +46,7 @@ public interface AddressOperations {
     /**
      * Creates a topic that ends with this session, and returns its name.
      *
-     * @param id an unguessable part of the name: whoever knows the name may use the topic
+     * @param id an unguessable part of the name: any client that knows the name can use the topic
      */
     void createTemporaryTopic(String id, Callback<String> callback);
 

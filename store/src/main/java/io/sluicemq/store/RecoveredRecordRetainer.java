@@ -1,6 +1,6 @@
 package io.sluicemq.store;
 
-import io.sluicemq.base.Plural;
+import io.sluicemq.base.CountFormat;
 import java.util.List;
 
 /** Retains the records that are live after a replay, and finds those whose segment is missing or truncated. */
@@ -51,7 +51,7 @@ final class RecoveredRecordRetainer implements JournalReplayVisitor.LiveRecords 
             throw new CorruptJournalException(directory, SegmentHeader.fileName(start),
                     exists ? firstMissing - start : 0,
                     "the segment is " + (exists ? "truncated" : "missing") + "; the journal lacks "
-                            + Plural.of(missing, "queued message"));
+                            + CountFormat.format(missing, "queued message"));
         }
     }
 }

@@ -11,7 +11,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.vhost.QueueOwner;
 import io.sluicemq.broker.vhost.VirtualHost;
 
-/** What the link operations need from their session. */
+/** The session state and services that link operations use. */
 public interface LinkSession extends BrokerSession, QueueOwner {
 
     VirtualHost host();

@@ -2,7 +2,7 @@ package io.sluicemq.broker.recovery;
 
 import io.sluicemq.api.Message;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
-import io.sluicemq.base.Plural;
+import io.sluicemq.base.CountFormat;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MessageRecord;
@@ -138,12 +138,12 @@ public final class RepairPlan {
         kept += intact;
         String name = "queue '" + queue.spec().name() + "' of virtual host '" + queue.host() + "'";
         if (count > 0) {
-            findings.add("LOST " + Plural.of(count, "message") + " of " + name + ", at position 0x"
+            findings.add("LOST " + CountFormat.format(count, "message") + " of " + name + ", at position 0x"
                     + Long.toHexString(lostPositions.getMin())
                     + (count == 1 ? "" : " to 0x" + Long.toHexString(lostPositions.getMax())));
         }
         if (newQueues.containsKey(queue.id())) {
-            findings.add("FOUND " + Plural.of(intact, "message") + ", placed in " + name + ": "
+            findings.add("FOUND " + CountFormat.format(intact, "message") + ", placed in " + name + ": "
                     + newQueues.get(queue.id()));
         }
     }
@@ -171,7 +171,7 @@ public final class RepairPlan {
 
     /** The totals, as one line. */
     public String summary() {
-        return Plural.of(kept, "message") + " salvaged, " + lost + " known to be lost."
+        return CountFormat.format(kept, "message") + " salvaged, " + lost + " known to be lost."
                 + (salvage.hasGapAfter(0)
                         ? " Ranges that no checkpoint covers may have held other messages, acknowledgements or"
                                 + " declarations."

@@ -1,5 +1,6 @@
 package io.sluicemq.cli.text;
 
+import io.sluicemq.base.CountFormat;
 import java.util.Locale;
 
 /** Formats sizes, durations and counts in human-readable form. */
@@ -37,7 +38,7 @@ public final class UnitFormat {
 
     /** {@code 1 message}, {@code 12 messages}. */
     public static String count(long count, String singular) {
-        return count + " " + singular + (count == 1 ? "" : "s");
+        return CountFormat.format(count, singular);
     }
 
     /** {@code 12.3}, {@code 1,234}. */

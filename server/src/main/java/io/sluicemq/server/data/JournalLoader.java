@@ -1,7 +1,7 @@
 package io.sluicemq.server.data;
 
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.Plural;
+import io.sluicemq.base.CountFormat;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.StorageConfig;
@@ -96,8 +96,8 @@ public final class JournalLoader {
         LogEvent.JOURNAL_RECOVERED.log(LOG,
                 "Recovered journal {}: {}, {}; checkpoint at {}, replayed {} MiB in {} ms",
                 path,
-                Plural.of(store.queues(), "queue"),
-                Plural.of(store.messages(), "message"),
+                CountFormat.format(store.queues(), "queue"),
+                CountFormat.format(store.messages(), "message"),
                 found.checkpoint(),
                 found.scannedBytes() >> 20,
                 TimeUnit.NANOSECONDS.toMillis(nanos));

@@ -25,7 +25,7 @@ final class TopicRoutes {
 
     private final LinkedPeer peer;
 
-    /** What the peer may send, by target address. */
+    /** The incoming topic and reply routes that the peer is allowed to use, by target address. */
     private final Map<String, LinkQueueSpec> incoming = new HashMap<>();
 
     TopicRoutes(LinkedPeer peer) {
