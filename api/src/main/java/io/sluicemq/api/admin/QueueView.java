@@ -1,5 +1,8 @@
 package io.sluicemq.api.admin;
 
+import io.sluicemq.api.RemovalReason;
+import java.util.Map;
+
 /**
  * A snapshot of a queue. Byte counts include headers, bodies and per-message overhead.
  *
@@ -9,6 +12,8 @@ package io.sluicemq.api.admin;
  * @param consumers the number of consumers, including browsers
  * @param oldestMillis the age of the oldest ready message; -1 if there is none or paging makes it unknown
  * @param paused whether an operator paused dispatch
+ * @param enqueuedMessages messages recovered at startup or enqueued since; equals those held plus those removed
+ * @param removedMessages messages removed since startup, without the reasons that have not occurred
  */
 public record QueueView(
         QueueDescriptor descriptor,
@@ -29,7 +34,9 @@ public record QueueView(
         long droppedMessages,
         long rejectedMessages,
         int blockedProducers,
-        MessageRates rates) {
+        MessageRates rates,
+        long enqueuedMessages,
+        Map<RemovalReason, Long> removedMessages) {
 
     public String name() {
         return descriptor.name();

@@ -61,7 +61,8 @@ final class AdminViewMapper {
                 stats.residentMessages(), stats.residentBytes(), stats.consumers(), stats.oldestMillis(),
                 stats.paused(), account.usedBytes(), account.usedMessages(), limits(account.limits()),
                 account.droppedMessages(), account.rejectedMessages(),
-                account.hasWaiters() ? account.gate().tickets().size() : 0, stats.rates());
+                account.hasWaiters() ? account.gate().tickets().size() : 0, stats.rates(),
+                stats.enqueuedMessages(), stats.removedMessages());
     }
 
     static LimitsView limits(AddressLimits limits) {

@@ -2,6 +2,7 @@ package io.sluicemq.broker.admin;
 
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.RemovalReason;
 import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
@@ -133,9 +134,10 @@ public final class EngineAdmin implements BrokerAdmin {
 
     static Map<String, Long> countersByName(LoopCounters counters) {
         Map<String, Long> named = CounterNames.of(counters.toCounters());
-        named.put("acknowledged", counters.acknowledged);
+        for (RemovalReason reason : RemovalReason.values()) {
+            named.put("removed." + reason.label(), counters.removals.get(reason));
+        }
         named.put("redelivered", counters.redelivered);
-        named.put("cycled", counters.droppedByRing);
         named.put("quarantined", counters.quarantined);
         named.put("pagedOut", counters.pagedOut);
         named.put("pagedOutBytes", counters.pagedOutBytes);

@@ -1,5 +1,8 @@
 package io.sluicemq.broker.metrics;
 
+import io.sluicemq.api.RemovalReason;
+import io.sluicemq.broker.queue.pending.RemovalCounts;
+
 /** One loop's share of the {@link BrokerCounters}, owned by that loop. A share may be negative; the sum is not. */
 public final class LoopCounters {
 
@@ -17,10 +20,8 @@ public final class LoopCounters {
     public long published;
     public long delivered;
     // The counters from here to pagedInBytes are exported as metrics but are not in BrokerCounters.
-    public long acknowledged;
+    public final RemovalCounts removals = new RemovalCounts();
     public long redelivered;
-    /** Also counted in {@code droppedByPolicy}. */
-    public long droppedByRing;
     public long quarantined;
     public long pagedOut;
     public long pagedOutBytes;
@@ -64,9 +65,8 @@ public final class LoopCounters {
         replyAddresses += other.replyAddresses;
         published += other.published;
         delivered += other.delivered;
-        acknowledged += other.acknowledged;
+        removals.add(other.removals);
         redelivered += other.redelivered;
-        droppedByRing += other.droppedByRing;
         quarantined += other.quarantined;
         pagedOut += other.pagedOut;
         pagedOutBytes += other.pagedOutBytes;
@@ -120,7 +120,7 @@ public final class LoopCounters {
                 droppedReplies,
                 parkedMessages,
                 parkedBytes,
-                droppedByPolicy,
+                droppedByPolicy + removals.get(RemovalReason.RING),
                 refusedByPolicy,
                 droppedUnconfirmed,
                 slowConsumers,

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.metrics;
 
 import io.sluicemq.api.ConfirmMetrics;
+import io.sluicemq.api.RemovalReason;
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
@@ -36,7 +37,7 @@ public final class LoopMetrics {
     }
 
     public MessageRates rates() {
-        traffic.setTotals(counters.published, counters.delivered, counters.acknowledged);
+        traffic.setTotals(counters.published, counters.delivered, counters.removals.get(RemovalReason.ACKNOWLEDGED));
         return traffic.sample(loop.nanoTime());
     }
 

@@ -9,6 +9,7 @@ import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
+import io.sluicemq.api.RemovalReason;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
@@ -162,7 +163,7 @@ public final class Queue implements QueueContext {
                 this, ready, pending, dequeue, expiry, consumers, groups, undeliverable, rates, unacked, dispatcher);
         this.slowConsumers = new SlowConsumerDetector(this, ready, dequeue, consumers, groups, unacked, effects);
         this.overflow = new OverflowPolicyHandler(
-                this, new QueueLengthLimit(name, virtualHost, options), ready, pending, scheduled, dequeue, expiry,
+                this, new QueueLengthLimit(name, virtualHost, options), ready, pending, scheduled, dequeue,
                 dispatcher, slowConsumers);
         this.enqueueHandler = new EnqueueHandler(
                 this, ready, pending, scheduled, overflow, dequeue, dispatcher, expiry, consumers, throttle, rates);
@@ -288,6 +289,7 @@ public final class Queue implements QueueContext {
         scheduled.restore(messages.scheduled());
         effects.addScheduled(scheduled.size());
         effects.addCounts(0, ready.size(), 0);
+        rates.countRecovered((long) ready.size() + scheduled.size());
         if (messages.transfers() != null) {
             links().restore(messages.transfers(), pager);
         }
@@ -701,7 +703,7 @@ public final class Queue implements QueueContext {
                 ready.size(), ready.sizeBytes(), unsettled(), unacked.sizeBytes(), delayed(), delayedBytes(),
                 residentMessages(), residentBytes(), consumers.size(),
                 oldest == Long.MAX_VALUE ? -1 : Math.max(0, loop.currentTimeMillis() - oldest), paused,
-                rates.sample(loop.nanoTime()));
+                rates.sample(loop.nanoTime()), rates.enqueued(), dequeue.removals());
     }
 
     /** See {@link Dispatcher#unackedAtLimit}. */
@@ -740,9 +742,11 @@ public final class Queue implements QueueContext {
             effects.addCounts(0, -paged, 0);
             count += paged;
         }
+        RemovalReason reason = deleted ? RemovalReason.QUEUE_DELETED : RemovalReason.PURGED;
+        dequeue.countRemoved(reason, count);
         for (QueueEntry entry = ready.first(); entry != null; entry = ready.first()) {
             pending.remove(entry);
-            dequeue.remove(entry, deleted, null);
+            dequeue.remove(entry, reason, deleted, null);
             count++;
         }
         pending.onPurged();

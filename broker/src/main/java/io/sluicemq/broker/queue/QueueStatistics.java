@@ -1,6 +1,8 @@
 package io.sluicemq.broker.queue;
 
+import io.sluicemq.api.RemovalReason;
 import io.sluicemq.api.admin.MessageRates;
+import java.util.Map;
 
 /**
  * A queue's statistics at one point in time; see {@link io.sluicemq.api.admin.QueueView}.
@@ -10,4 +12,4 @@ import io.sluicemq.api.admin.MessageRates;
 public record QueueStatistics(
         int readyMessages, long readyBytes, int unsettledMessages, long unsettledBytes, int delayedMessages,
         long delayedBytes, int residentMessages, long residentBytes, int consumers, long oldestMillis, boolean paused,
-        MessageRates rates) {}
+        MessageRates rates, long enqueuedMessages, Map<RemovalReason, Long> removedMessages) {}

@@ -4,6 +4,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.OutputHold;
+import io.sluicemq.api.RemovalReason;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
@@ -152,8 +153,8 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
     }
 
     @Override
-    public void onAcknowledged() {
-        context.counters.acknowledged++;
+    public void onDequeued(RemovalReason reason, long messages) {
+        context.counters.removals.add(reason, messages);
     }
 
     @Override
@@ -176,12 +177,6 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
     @Override
     public void onDroppedByPolicy() {
         context.counters.droppedByPolicy++;
-    }
-
-    @Override
-    public void onDroppedOldest() {
-        context.counters.droppedByPolicy++;
-        context.counters.droppedByRing++;
     }
 
     @Override

@@ -207,6 +207,8 @@ final class QueueHttpRoutes {
                 .put("dropped_messages", queue.droppedMessages())
                 .put("refused_messages", queue.rejectedMessages())
                 .put("waiting_producers", queue.blockedProducers());
+        ObjectNode removed = json.put("enqueued_messages", queue.enqueuedMessages()).putObject("removed_messages");
+        queue.removedMessages().forEach((reason, count) -> removed.put(reason.label(), count));
         json.set("limits", CommonJsonFields.limits(queue.limits()));
         json.set("message_stats", CommonJsonFields.stats(queue.rates()));
         return json;

@@ -4,6 +4,7 @@ import static io.sluicemq.management.metrics.MetricDefinition.counter;
 import static io.sluicemq.management.metrics.MetricDefinition.gauge;
 import static io.sluicemq.management.metrics.MetricDefinition.histogram;
 
+import io.sluicemq.api.RemovalReason;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.QueueView;
@@ -65,7 +66,10 @@ final class BrokerMetrics {
                 counter("sluicemq_messages_redelivered_total", "Messages redelivered to consumers.",
                         count("redelivered")),
                 counter("sluicemq_messages_acknowledged_total", "Messages acknowledged by consumers.",
-                        count("acknowledged")),
+                        count("removed.acknowledged")),
+                counter("sluicemq_messages_removed_total",
+                        "Messages removed from queues, by reason, including acknowledged and dead-lettered ones.",
+                        BrokerMetrics::removed).by("reason"),
                 counter("sluicemq_messages_dead_lettered_total",
                         "Messages republished to a dead-letter exchange or address.", count("deadLettered")),
                 counter("sluicemq_messages_dropped_total",
@@ -87,12 +91,18 @@ final class BrokerMetrics {
                         }).by("state"));
     }
 
+    private static void removed(MetricsScrapeData data, MetricSampleBuilder points) {
+        for (RemovalReason reason : RemovalReason.values()) {
+            points.add(data.counter("removed." + reason.label()), reason.label());
+        }
+    }
+
     private static void dropped(MetricsScrapeData data, MetricSampleBuilder points) {
         points.add(data.counter("droppedByLimit"), "length-limit");
         points.add(data.counter("droppedByExpiry"), "expired");
         points.add(data.counter("droppedByRejection"), "rejected");
-        points.add(data.counter("droppedByPolicy") - data.counter("cycled"), "policy");
-        points.add(data.counter("cycled"), "ring");
+        points.add(data.counter("droppedByPolicy") - data.counter("removed.ring"), "policy");
+        points.add(data.counter("removed.ring"), "ring");
         points.add(data.counter("droppedInCycles"), "cycle");
         points.add(data.counter("droppedReplies"), "reply");
         points.add(data.counter("droppedUnconfirmed"), "unconfirmed");

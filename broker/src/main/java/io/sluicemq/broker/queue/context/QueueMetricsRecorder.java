@@ -1,13 +1,14 @@
 package io.sluicemq.broker.queue.context;
 
 import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.RemovalReason;
 
 /** Records queue activity in the broker's metrics. Called on the queue's loop. */
 public interface QueueMetricsRecorder {
 
     void onDelivered(boolean redelivered);
 
-    void onAcknowledged();
+    void onDequeued(RemovalReason reason, long messages);
 
     /** Counts and audits work that the queue refused because of a limit. */
     void onLimitExceeded(String details);
@@ -17,9 +18,6 @@ public interface QueueMetricsRecorder {
 
     /** Counts a new message dropped by the address-full policy. */
     void onDroppedByPolicy();
-
-    /** Counts an old message dropped by the ring policy. */
-    void onDroppedOldest();
 
     void onPagedOut(long bytes);
 

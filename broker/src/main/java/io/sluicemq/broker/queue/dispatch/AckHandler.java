@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.dispatch;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.RemovalReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.consumer.MessageGroups;
@@ -72,14 +73,13 @@ public final class AckHandler {
         queue.metrics().addCounts(0, 0, -1);
         if (queue.isRemoved()) {
             // The queue's deletion record may not be durable yet.
-            dequeue.remove(entry, true, completion);
+            dequeue.remove(entry, RemovalReason.QUEUE_DELETED, true, completion);
             return false;
         }
         boolean requeued = switch (outcome) {
             case ACCEPTED -> {
                 rates.countAcknowledged();
-                queue.metrics().onAcknowledged();
-                dequeue.remove(entry, committed, completion);
+                dequeue.remove(entry, RemovalReason.ACKNOWLEDGED, committed, completion);
                 yield false;
             }
             case REJECTED -> {

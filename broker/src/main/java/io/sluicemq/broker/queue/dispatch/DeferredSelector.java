@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.dispatch;
 
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.RemovalReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -57,7 +58,7 @@ final class DeferredSelector {
                     matchedSequence = entry.sequence;
                     return entry;
                 }
-                dequeue.discardUnmatched(entry);
+                dequeue.discard(entry, RemovalReason.FILTERED);
             }
         }
         return null;

@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.enqueue;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.RemovalReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -10,7 +11,6 @@ import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.DequeueHandler;
@@ -37,7 +37,6 @@ public final class OverflowPolicyHandler {
     private final PendingMessages pending;
     private final ScheduledDeliveryHandler scheduled;
     private final DequeueHandler dequeue;
-    private final ExpiryScheduler expiry;
     private final Dispatcher dispatcher;
     private final CapacityAccount account;
     private final Loop loop;
@@ -48,7 +47,7 @@ public final class OverflowPolicyHandler {
 
     public OverflowPolicyHandler(
             QueueContext queue, QueueLengthLimit limit, ReadyMessages ready, PendingMessages pending,
-            ScheduledDeliveryHandler scheduled, DequeueHandler dequeue, ExpiryScheduler expiry,
+            ScheduledDeliveryHandler scheduled, DequeueHandler dequeue,
             Dispatcher dispatcher, SlowConsumerDetector slowConsumers) {
         this.queue = queue;
         this.loop = queue.loop();
@@ -57,7 +56,6 @@ public final class OverflowPolicyHandler {
         this.pending = pending;
         this.scheduled = scheduled;
         this.dequeue = dequeue;
-        this.expiry = expiry;
         this.dispatcher = dispatcher;
         this.account = queue.account();
         this.slowConsumers = slowConsumers;
@@ -138,12 +136,9 @@ public final class OverflowPolicyHandler {
             if (entry == null) {
                 pager.stopLoading(level);
                 stopped = true;
-                pager.dropFirst(level, queue.metrics()::onDroppedOldest);
+                pager.dropFirst(level, RemovalReason.RING);
             } else {
-                pending.remove(entry);
-                dequeue.remove(entry, false, null);
-                expiry.onRemoved(entry);
-                queue.metrics().onDroppedOldest();
+                dequeue.discard(entry, RemovalReason.RING);
             }
             account.recordDropped();
             dropped++;
@@ -187,7 +182,8 @@ public final class OverflowPolicyHandler {
                 pager.load(level);
                 return;
             } else {
-                pager.dropFirst(level, () -> queue.metrics().onDropped(DeadLetterEvent.Reason.MAX_LENGTH));
+                pager.dropFirst(level, RemovalReason.LENGTH_LIMIT);
+                queue.metrics().onDropped(DeadLetterEvent.Reason.MAX_LENGTH);
             }
         }
     }

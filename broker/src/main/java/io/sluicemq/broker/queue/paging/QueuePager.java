@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.paging;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.api.RemovalReason;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -688,8 +689,8 @@ public final class QueuePager implements PagedMessageExpiry {
         RemovedPagedMessage corrupt = removed.getFirst();
         ready.addPagedCount(-1);
         mapper.onRemoved(PagedIndex.position(corrupt.location), corrupt.bodyBytes, corrupt.expiresAtMillis);
-        dequeue.removeFromJournal(corrupt.location, corrupt.share, false, null);
-        dequeue.releaseAccounts(sizeBytes(corrupt.headerBytes, corrupt.bodyBytes), corrupt.charge);
+        dequeue.removePaged(RemovalReason.CORRUPT, corrupt.location, corrupt.share,
+                sizeBytes(corrupt.headerBytes, corrupt.bodyBytes), corrupt.charge);
         updateMemoryUsage();
     }
 
@@ -722,13 +723,14 @@ public final class QueuePager implements PagedMessageExpiry {
     }
 
     /** Drops the paged head of a level without dead-lettering it. It must not be being read. */
-    public void dropFirst(int level, Runnable dropped) {
+    public void dropFirst(int level, RemovalReason reason) {
         PagedIndex index = ready.paged(level);
         long location = index.firstLocation();
         long position = PagedIndex.position(location);
         long key = key(level, index.firstSequence(), location);
         int headerBytes = index.firstHeaderBytes();
         int bodyBytes = index.firstBodyBytes();
+        int share = index.firstShare();
         long expires = index.firstExpiresAt();
         MessageCapacityCharge charge;
         if (position == QueueEntry.NOT_JOURNALED) {
@@ -736,17 +738,11 @@ public final class QueuePager implements PagedMessageExpiry {
             queue.memory().release(index.firstMessage());
         } else {
             charge = charges.take(position);
-            if (PagedIndex.isTransient(location)) {
-                queue.journal().releaseTransient(position, index.firstShare());
-            } else {
-                queue.journal().recordRemoval(position, index.firstShare(), null);
-            }
         }
         index.removeFirst();
         ready.addPagedCount(-1);
         mapper.onRemoved(key, bodyBytes, expires);
-        dequeue.releaseAccounts(sizeBytes(headerBytes, bodyBytes), charge);
-        dropped.run();
+        dequeue.removePaged(reason, location, share, sizeBytes(headerBytes, bodyBytes), charge);
         updateMemoryUsage();
     }
 
@@ -793,6 +789,7 @@ public final class QueuePager implements PagedMessageExpiry {
                     });
         }
         updateMemoryUsage();
+        dequeue.countRemoved(RemovalReason.EXPIRED, due.size());
         due.forEach(each -> expire(each, deadLetters));
     }
 

@@ -4,6 +4,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.api.RemovalReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -14,10 +15,14 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.ExpiryIndex;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
+import java.util.Map;
 
 /**
  * Removes messages from a queue permanently, releasing each exactly once from its accounts, message memory and the
  * journal. A dead-lettered message keeps its account share and record until it reaches its target.
+ *
+ * <p>Every removal passes through {@link #countRemoved}, so that the messages enqueued or recovered equal the ready,
+ * scheduled and unacknowledged ones plus the {@link #removals}.
  */
 @LoopOwned
 public final class DequeueHandler {
@@ -34,6 +39,7 @@ public final class DequeueHandler {
     private final CapacityAccount account;
     private final UndeliverableHereIndex undeliverable;
     private final DeadLetterBacklog deadLetterBacklog;
+    private final RemovalCounts removals = new RemovalCounts();
 
     public DequeueHandler(
             QueueContext queue, ReadyMessages ready, PendingMessages pending, ExpiryIndex expiryIndex,
@@ -53,13 +59,24 @@ public final class DequeueHandler {
         return deadLetterBacklog;
     }
 
+    public Map<RemovalReason, Long> removals() {
+        return removals.toMap();
+    }
+
+    /** Counts removals. Other classes call this only for messages that they release in bulk or from the paged index. */
+    public void countRemoved(RemovalReason reason, long messages) {
+        removals.add(reason, messages);
+        queue.metrics().onDequeued(reason, messages);
+    }
+
     /**
      * Removes an entry that is no longer ready.
      *
      * @param recorded whether an earlier journal record covers the removal
      * @param completion has one obligation met when the removal is final; may be null
      */
-    public void remove(QueueEntry entry, boolean recorded, Completion completion) {
+    public void remove(QueueEntry entry, RemovalReason reason, boolean recorded, Completion completion) {
+        countRemoved(reason, 1);
         markRemoved(entry);
         if (!entry.capacityTransferred) {
             account.release(loop, entry.message.sizeBytes(), 1);
@@ -71,7 +88,16 @@ public final class DequeueHandler {
         removeFromJournal(entry.position, entry.share, recorded, completion);
     }
 
+    /** Removes a message that was taken out of the paged index and is not retained in message memory. */
+    public void removePaged(
+            RemovalReason reason, long location, int share, int sizeBytes, MessageCapacityCharge charge) {
+        countRemoved(reason, 1);
+        removeFromJournal(location, share, false, null);
+        releaseAccounts(sizeBytes, charge);
+    }
+
     public void removePresettled(QueueEntry entry) {
+        countRemoved(RemovalReason.AUTO_ACKNOWLEDGED, 1);
         release(entry.message);
         removeFromJournal(entry.position, entry.share, false, null);
     }
@@ -160,10 +186,10 @@ public final class DequeueHandler {
         expiryIndex.onRemoved(entry);
     }
 
-    /** Removes a ready entry that the queue's selector does not match. */
-    public void discardUnmatched(QueueEntry entry) {
+    /** Removes a resident ready entry without dead-lettering it. */
+    public void discard(QueueEntry entry, RemovalReason reason) {
         pending.remove(entry);
-        remove(entry, false, null);
+        remove(entry, reason, false, null);
         expiryIndex.onRemoved(entry);
     }
 
@@ -172,15 +198,16 @@ public final class DequeueHandler {
         if (entry.capacityTransferred) {
             // The queue had no dead-letter address when the commit that rejects the entry was admitted.
             queue.metrics().onDropped(reason);
-            remove(entry, false, completion);
+            remove(entry, RemovalReason.of(reason), false, completion);
             return;
         }
+        countRemoved(RemovalReason.of(reason), 1);
         markRemoved(entry);
         releaseMemory(entry.message);
         deadLetter(entry.message, reason, entry.position, entry.share, entry.expiresAtMillis, completion);
     }
 
-    /** Dead-letters or drops a message that is not retained in message memory. */
+    /** Dead-letters or drops a message that is not retained in message memory. Does not count a removal. */
     public void deadLetter(
             Message message, DeadLetterEvent.Reason reason, long position, int share, long expiresAtMillis,
             Completion completion) {

@@ -11,6 +11,7 @@ public final class RateMeter {
     /** Minimum averaging window, once enough samples exist. */
     private static final long MIN_WINDOW_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+    private long recovered;
     private long in;
     private long out;
     private long acknowledged;
@@ -32,6 +33,16 @@ public final class RateMeter {
 
     public void countIn() {
         in++;
+    }
+
+    /** Counts messages that were loaded from the journal; they do not affect the rates. */
+    public void countRecovered(long messages) {
+        recovered += messages;
+    }
+
+    /** Returns the number of messages that came in or were recovered. */
+    public long enqueued() {
+        return recovered + in;
     }
 
     public void countOut() {
