@@ -207,6 +207,14 @@ address-settings:
     # `expiry-address`, it applies to every queue; subscriptions are matched by topic name. Queue arguments
     # take precedence.
     #max-delivery-attempts: 10
+    # Time before a message is redelivered after its first failed delivery. Other messages are delivered
+    # meanwhile. Redelivery is immediate if it is 0 or no matching entry sets it.
+    #redelivery-delay: 1s
+    # Factor by which the redelivery delay grows with each further failure. Defaults to 1 if no matching entry
+    # sets it.
+    #redelivery-delay-multiplier: 2.0
+    # Maximum redelivery delay. Defaults to ten times `redelivery-delay` if no matching entry sets it.
+    #max-redelivery-delay: 1m
     # Queue for messages that are rejected or exceed their delivery attempts; created on demand. If unset,
     # these messages are discarded.
     #dead-letter-address: DLQ

@@ -75,7 +75,16 @@ public interface Delivery {
         return NEVER;
     }
 
-    boolean hasDeliveryLimit();
+    /** Returns whether protocols without a field for {@link #deliveryCount} should add it as a header. */
+    boolean reportsDeliveryCount();
+
+    /**
+     * Returns whether the queue limits or delays redeliveries. If so, a protocol must settle a failed delivery as
+     * {@link Outcome#REQUEUED} instead of resending the message itself.
+     */
+    default boolean hasRedeliveryPolicy() {
+        return false;
+    }
 
     /** Returns whether the delivery is pre-settled, in which case {@link #settle} must not be called. */
     boolean settled();

@@ -74,9 +74,24 @@ public final class AddressOptions {
         return with(AddressConfigKeys.UNCOOPERATIVE_PRODUCERS, action);
     }
 
-    /** Limits deliveries per message. Like the next two, applies to queues created by AMQP 1.0 clients. */
+    /** Limits deliveries per message. */
     public AddressOptions maxDeliveryAttempts(int attempts) {
         return with(AddressConfigKeys.MAX_DELIVERY_ATTEMPTS, attempts);
+    }
+
+    /** Delays the redelivery of a message after its first failed delivery; zero redelivers immediately. */
+    public AddressOptions redeliveryDelay(Duration delay) {
+        return with(AddressConfigKeys.REDELIVERY_DELAY, delay);
+    }
+
+    /** Multiplies the redelivery delay with each further failure. At least 1. */
+    public AddressOptions redeliveryDelayMultiplier(double multiplier) {
+        return with(AddressConfigKeys.REDELIVERY_DELAY_MULTIPLIER, multiplier);
+    }
+
+    /** Limits the redelivery delay; the default is ten times {@link #redeliveryDelay}. */
+    public AddressOptions maxRedeliveryDelay(Duration delay) {
+        return with(AddressConfigKeys.MAX_REDELIVERY_DELAY, delay);
     }
 
     /** Sets the queue, created on demand, for messages that are rejected or exceed their delivery attempts. */

@@ -1,5 +1,6 @@
 package io.sluicemq.base.option;
 
+import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
@@ -26,6 +27,7 @@ public final class OptionType<T> {
     public enum Kind {
         TEXT,
         INTEGER,
+        DECIMAL,
         TRUE_OR_FALSE,
         SIZE,
         SIZE_OR_PERCENT,
@@ -71,6 +73,11 @@ public final class OptionType<T> {
             new OptionType<>(Kind.INTEGER, "a whole number", OptionType::parseLong, String::valueOf, ANY,
                     Comparator.naturalOrder(),
                     null);
+
+    /** A finite number with an optional fraction. */
+    public static final OptionType<Double> DECIMAL = new OptionType<>(Kind.DECIMAL,
+            "a number such as 2 or 1.5", OptionType::parseDecimal, String::valueOf, Double::isFinite,
+            Comparator.naturalOrder(), null);
 
     /** Accepts only {@code true} and {@code false}. */
     public static final OptionType<Boolean> BOOLEAN =
@@ -324,6 +331,14 @@ public final class OptionType<T> {
             throw invalid();
         }
         return (int) value;
+    }
+
+    private static Double parseDecimal(String text) throws InvalidOptionValueException {
+        try {
+            return new BigDecimal(text).doubleValue();
+        } catch (NumberFormatException e) {
+            throw invalid();
+        }
     }
 
     private static Long parseLong(String text) throws InvalidOptionValueException {

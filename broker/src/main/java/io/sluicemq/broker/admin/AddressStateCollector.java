@@ -384,7 +384,7 @@ public final class AddressStateCollector {
         return new QueueState(
                 queue.name(), queue.ready(), queue.delayed(), queue.unsettled(), queue.slowConsumerSettings(),
                 consumers,
-                queue.isPaused());
+                queue.isPausedByOperator());
     }
 
     private static ConsumerLag measure(ConsumerSample sample) {

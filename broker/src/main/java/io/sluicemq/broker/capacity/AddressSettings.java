@@ -3,6 +3,7 @@ package io.sluicemq.broker.capacity;
 import static io.sluicemq.api.AddressOperations.TOPIC_EXCHANGE;
 
 import io.sluicemq.api.DeadLetterSettings;
+import io.sluicemq.api.RedeliveryBackoff;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -45,6 +46,7 @@ public final class AddressSettings {
             Integer maxDeliveryAttempts,
             String deadLetterAddress,
             String expiryAddress,
+            RedeliveryBackoff redelivery,
             SlowConsumerSettings consumer) {
 
         public Rule(
@@ -61,11 +63,12 @@ public final class AddressSettings {
                 String expiryAddress) {
             this(
                     match, maxBytes, maxMessages, policy, resumeThresholdPercent, pageLimitBytes, blockTimeoutNanos,
-                    closesChannel, maxDeliveryAttempts, deadLetterAddress, expiryAddress, null);
+                    closesChannel, maxDeliveryAttempts, deadLetterAddress, expiryAddress, RedeliveryBackoff.UNSET,
+                    null);
         }
 
         public Rule(String match, SlowConsumerSettings consumer) {
-            this(match, null, null, null, null, null, null, null, null, null, null, consumer);
+            this(match, null, null, null, null, null, null, null, null, null, null, RedeliveryBackoff.UNSET, consumer);
         }
 
         public Rule(
@@ -97,6 +100,7 @@ public final class AddressSettings {
                     or(maxDeliveryAttempts, defaults.maxDeliveryAttempts),
                     or(deadLetterAddress, defaults.deadLetterAddress),
                     or(expiryAddress, defaults.expiryAddress),
+                    redelivery.withDefaults(defaults.redelivery),
                     or(consumer, defaults.consumer));
         }
 
@@ -285,27 +289,31 @@ public final class AddressSettings {
         return mergeDeadLetterSettings(matching(queue, RoutingType.ANYCAST));
     }
 
-    /** Returns a queue's settings. To prevent cycles and loss, dead-letter and expiry queues have none. */
+    /** Returns a queue's settings. To prevent cycles and loss, dead-letter and expiry queues have only a back-off. */
     public DeadLetterSettings deadLetterSettingsOf(QueueSpec queue) {
+        DeadLetterSettings merged = mergeDeadLetterSettings(matching(queue));
         return isDeadLetterOrExpiryAddress(queue.name())
-                ? DeadLetterSettings.NONE
-                : mergeDeadLetterSettings(matching(queue));
+                ? new DeadLetterSettings(DeadLetterSettings.UNLIMITED, null, null, merged.redelivery())
+                : merged;
     }
 
     private static DeadLetterSettings mergeDeadLetterSettings(List<Entry> matching) {
         Integer maxDeliveryAttempts = null;
         String deadLetterAddress = null;
         String expiryAddress = null;
+        RedeliveryBackoff redelivery = RedeliveryBackoff.UNSET;
         for (Entry entry : matching) {
             Rule rule = entry.rule();
             maxDeliveryAttempts = first(maxDeliveryAttempts, rule.maxDeliveryAttempts());
             deadLetterAddress = first(deadLetterAddress, rule.deadLetterAddress());
             expiryAddress = first(expiryAddress, rule.expiryAddress());
+            redelivery = redelivery.withDefaults(rule.redelivery());
         }
         return new DeadLetterSettings(
                 or(maxDeliveryAttempts, DeadLetterSettings.UNLIMITED),
                 NO_ADDRESS.equals(deadLetterAddress) ? null : deadLetterAddress,
-                NO_ADDRESS.equals(expiryAddress) ? null : expiryAddress);
+                NO_ADDRESS.equals(expiryAddress) ? null : expiryAddress,
+                redelivery);
     }
 
     public boolean isDeadLetterOrExpiryAddress(String address) {

@@ -33,6 +33,7 @@ import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
 import io.sluicemq.broker.queue.context.QueueMetricsRecorder;
 import io.sluicemq.broker.queue.dispatch.AckHandler;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
+import io.sluicemq.broker.queue.dispatch.RedeliveryScheduler;
 import io.sluicemq.broker.queue.enqueue.EnqueueHandler;
 import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
 import io.sluicemq.broker.queue.enqueue.QueueLengthLimit;
@@ -102,6 +103,7 @@ public final class Queue implements QueueContext {
     private final PendingMessages pending;
     private final DequeueHandler dequeue;
     private final AckHandler acks;
+    private final RedeliveryScheduler redeliveries;
     private final Dispatcher dispatcher;
     private final OverflowPolicyHandler overflow;
     private final EnqueueHandler enqueueHandler;
@@ -111,6 +113,8 @@ public final class Queue implements QueueContext {
     private boolean removed;
     /** Whether an operator has paused deliveries. */
     private boolean paused;
+    /** Whether deliveries are paused by an operator or because too many redeliveries are delayed. */
+    private boolean dispatchPaused;
     private boolean hadConsumers;
     private final QueueAlarmState alarm = new QueueAlarmState();
 
@@ -160,7 +164,9 @@ public final class Queue implements QueueContext {
                 this, ready, pending, dequeue, expiry, consumers, groups, undeliverable, rates, unacked, journaled,
                 mapper);
         this.acks = new AckHandler(
-                this, ready, pending, dequeue, expiry, consumers, groups, undeliverable, rates, unacked, dispatcher);
+                this, ready, pending, dequeue, expiry, consumers, groups, undeliverable, rates, unacked, dispatcher,
+                this::onRedeliveriesChanged);
+        this.redeliveries = acks.redeliveries();
         this.slowConsumers = new SlowConsumerDetector(this, ready, dequeue, consumers, groups, unacked, effects);
         this.overflow = new OverflowPolicyHandler(
                 this, new QueueLengthLimit(name, virtualHost, options), ready, pending, scheduled, dequeue,
@@ -188,6 +194,7 @@ public final class Queue implements QueueContext {
     /** Applies dead-letter address settings. Call on the queue's loop, or before the queue is routable. */
     public void deadLetterSettings(DeadLetterSettings settings) {
         effectiveOptions.publish(options.withDefaults(settings));
+        redeliveries.reschedule();
     }
 
     @Override
@@ -377,11 +384,11 @@ public final class Queue implements QueueContext {
     }
 
     public int unsettled() {
-        return unacked.size();
+        return unacked.size() - redeliveries.size();
     }
 
     public long unsettledBytes() {
-        return unacked.sizeBytes();
+        return unacked.sizeBytes() - redeliveries.sizeBytes();
     }
 
     /** Returns the size of the unacknowledged messages, without the content that is paged out. */
@@ -398,14 +405,14 @@ public final class Queue implements QueueContext {
         return ready.size();
     }
 
-    /** Returns the number of scheduled messages. */
+    /** Returns the number of scheduled messages, including delayed redeliveries. */
     public int delayed() {
-        return scheduled.size();
+        return scheduled.size() + redeliveries.size();
     }
 
     /** Returns the size of the scheduled messages, counted like {@link #readyBytes}. */
     public long delayedBytes() {
-        return scheduled.sizeBytes();
+        return scheduled.sizeBytes() + redeliveries.sizeBytes();
     }
 
     /** Returns the number of ready messages in memory. */
@@ -570,7 +577,7 @@ public final class Queue implements QueueContext {
         }
         hadConsumers |= consumer.isLocal();
         if (!consumer.browses()) {
-            consumer.queuePaused(paused);
+            consumer.queuePaused(dispatchPaused);
         }
         consumers.add(consumer);
         slowConsumers.onConsumerAdded(consumer);
@@ -676,23 +683,30 @@ public final class Queue implements QueueContext {
     /** Pauses or resumes deliveries on an operator's request. Browsers are not affected. */
     public void pauseDeliveries(boolean pause) {
         loop.assertCurrent();
-        if (removed || paused == pause) {
+        paused = pause;
+        updateDispatchPause();
+    }
+
+    private void updateDispatchPause() {
+        boolean pause = paused || redeliveries.isFull();
+        if (removed || dispatchPaused == pause) {
             return;
         }
-        paused = pause;
+        dispatchPaused = pause;
         if (pause) {
             throttle.release(); // paused consumers would never end the throttling
         }
-        for (QueueConsumer consumer : List.copyOf(consumers.all())) {
-            if (!consumer.browses()) {
-                consumer.queuePaused(pause);
-                dispatcher.reoffer(consumer);
-            }
-        }
+        List<QueueConsumer> affected = consumers.all().stream().filter(each -> !each.browses()).toList();
+        affected.forEach(consumer -> consumer.queuePaused(pause));
+        affected.forEach(dispatcher::reoffer);
     }
 
     @Override
     public boolean isPaused() {
+        return dispatchPaused;
+    }
+
+    public boolean isPausedByOperator() {
         return paused;
     }
 
@@ -700,7 +714,7 @@ public final class Queue implements QueueContext {
         loop.assertCurrent();
         long oldest = OldestMessageAge.oldestKnownMillis(ready);
         return new QueueStatistics(
-                ready.size(), ready.sizeBytes(), unsettled(), unacked.sizeBytes(), delayed(), delayedBytes(),
+                ready.size(), ready.sizeBytes(), unsettled(), unsettledBytes(), delayed(), delayedBytes(),
                 residentMessages(), residentBytes(), consumers.size(),
                 oldest == Long.MAX_VALUE ? -1 : Math.max(0, loop.currentTimeMillis() - oldest), paused,
                 rates.sample(loop.nanoTime()), rates.enqueued(), dequeue.removals());
@@ -716,7 +730,7 @@ public final class Queue implements QueueContext {
         loop.assertCurrent();
         receiver.end();
         markUsed();
-        if (paused && !receiver.isAdmin()) {
+        if (dispatchPaused && !receiver.isAdmin()) {
             ifEmpty.run();
             return;
         }
@@ -729,6 +743,7 @@ public final class Queue implements QueueContext {
     /** Drops the ready and scheduled messages and returns their number. */
     public long purge() {
         loop.assertCurrent();
+        redeliveries.requeueAll();
         return purge(false);
     }
 
@@ -766,7 +781,7 @@ public final class Queue implements QueueContext {
         if (ifUnused && !consumers.isEmpty()) {
             return new BrokerError.InUse(Kind.QUEUE, name, virtualHost);
         }
-        if (ifEmpty && ready.size() + scheduled.size() > 0) {
+        if (ifEmpty && ready.size() + delayed() > 0) {
             return new BrokerError.NotEmpty(name, virtualHost);
         }
         removeNow();
@@ -795,6 +810,7 @@ public final class Queue implements QueueContext {
         if (removed) {
             return;
         }
+        redeliveries.requeueAll();
         throttle.release();
         slowConsumers.stop(SlowConsumerEvent.EndReason.REMOVED);
         effects.onRemoved(this);
@@ -830,10 +846,26 @@ public final class Queue implements QueueContext {
         if (removed) {
             return;
         }
+        if (requeued && redeliveries.size() > 0) {
+            updateDispatchPause();
+            trimUnacked();
+        }
         dispatcher.dispatch();
         slowConsumers.checkIdle(consumer);
         overflow.dropOverflow();
         if (requeued && pager != null) {
+            pager.trim();
+        }
+    }
+
+    private void onRedeliveriesChanged() {
+        if (removed) {
+            return;
+        }
+        updateDispatchPause();
+        dispatcher.dispatch();
+        overflow.dropOverflow();
+        if (pager != null) {
             pager.trim();
         }
     }

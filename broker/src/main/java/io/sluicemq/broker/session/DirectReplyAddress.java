@@ -113,7 +113,7 @@ final class DirectReplyAddress implements ReplyAddress {
         }
 
         @Override
-        public boolean hasDeliveryLimit() {
+        public boolean reportsDeliveryCount() {
             return false;
         }
 

@@ -122,8 +122,8 @@ class DurableTransactionTest {
         }
 
         @Override
-        public boolean hasDeliveryLimit() {
-            return origin.hasDeliveryLimit();
+        public boolean reportsDeliveryCount() {
+            return origin.reportsDeliveryCount();
         }
 
         @Override

@@ -275,10 +275,8 @@ class RecoveryScheduleIT {
                 }
                 if (settled) {
                     assertThat(delivery.redelivered() || !copy.delivered).as("delivered: %s", copy.key()).isTrue();
-                    if (queue.equals("limited")) {
-                        assertThat(delivery.deliveryCount())
-                                .as("delivery count of %s", copy.key()).isEqualTo(copy.failures);
-                    }
+                    assertThat(delivery.deliveryCount())
+                            .as("delivery count of %s", copy.key()).isEqualTo(copy.failures);
                 } else {
                     copy.failures = delivery.deliveryCount();
                 }

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.RedeliveryBackoff;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.AddressSettings;
@@ -122,7 +123,7 @@ class SlowConsumerFlowTest {
     void shouldNameTheCauseInABlockTimeout() {
         at.rules(new AddressSettings(List.of(new AddressSettings.Rule(
                 "q", null, 1_000L, AddressFullPolicy.BLOCK, null, null, TimeUnit.SECONDS.toNanos(2), null, null, null,
-                null,
+                null, RedeliveryBackoff.UNSET,
                 count(SlowConsumerPolicy.FLOW, 10)))));
         at.client.declares("q", Map.of());
         at.closingConsumer(at.client, "q", 5);

@@ -101,6 +101,29 @@ public final class AddressConfigKeys {
             .atLeast(1)
             .example("10");
 
+    public static final Option<Duration> REDELIVERY_DELAY = Option.of(
+            "redelivery-delay",
+            OptionType.DURATION,
+            "Time before a message is redelivered after its first failed delivery. Other messages are delivered"
+                    + " meanwhile. Redelivery is immediate if it is 0 or no matching entry sets it.")
+            .between(Duration.ZERO, Duration.ofDays(365))
+            .example("1s");
+
+    public static final Option<Double> REDELIVERY_DELAY_MULTIPLIER = Option.of(
+            "redelivery-delay-multiplier",
+            OptionType.DECIMAL,
+            "Factor by which the redelivery delay grows with each further failure. Defaults to 1 if no matching"
+                    + " entry sets it.")
+            .atLeast(1.0)
+            .example("2.0");
+
+    public static final Option<Duration> MAX_REDELIVERY_DELAY = Option.of(
+            "max-redelivery-delay",
+            OptionType.DURATION,
+            "Maximum redelivery delay. Defaults to ten times `redelivery-delay` if no matching entry sets it.")
+            .between(Duration.ofMillis(1), Duration.ofDays(365))
+            .example("1m");
+
     private static final OptionType<String> QUEUE_NAME = NameOptionType.NAME.where(
             "a queue name that does not begin with amq.",
             name -> !name.startsWith("amq."));
@@ -223,6 +246,9 @@ public final class AddressConfigKeys {
                     BLOCK_TIMEOUT,
                     UNCOOPERATIVE_PRODUCERS,
                     MAX_DELIVERY_ATTEMPTS,
+                    REDELIVERY_DELAY,
+                    REDELIVERY_DELAY_MULTIPLIER,
+                    MAX_REDELIVERY_DELAY,
                     DEAD_LETTER_ADDRESS,
                     EXPIRY_ADDRESS,
                     SLOW_CONSUMER));

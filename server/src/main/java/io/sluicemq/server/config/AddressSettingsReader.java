@@ -1,5 +1,6 @@
 package io.sluicemq.server.config;
 
+import io.sluicemq.api.RedeliveryBackoff;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSectionList;
@@ -13,6 +14,7 @@ import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.capacity.SlowConsumerSettings;
 import io.sluicemq.broker.config.VirtualHostQuotas;
 import io.sluicemq.server.config.AddressConfigKeys.UncooperativeProducerAction;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -32,6 +34,9 @@ final class AddressSettingsReader {
     private static final List<Option<?>> BLOCKING_OPTIONS =
             List.of(AddressConfigKeys.RESUME_THRESHOLD, AddressConfigKeys.BLOCK_TIMEOUT,
                     AddressConfigKeys.UNCOOPERATIVE_PRODUCERS);
+
+    private static final List<Option<?>> BACKOFF_OPTIONS =
+            List.of(AddressConfigKeys.REDELIVERY_DELAY_MULTIPLIER, AddressConfigKeys.MAX_REDELIVERY_DELAY);
 
     private static final Set<String> LIMITS =
             Set.of(AddressConfigKeys.MAX_SIZE_BYTES.key(), AddressConfigKeys.MAX_SIZE_MESSAGES.key());
@@ -105,6 +110,7 @@ final class AddressSettingsReader {
         for (PatternEntry section : all) {
             boolean valid = checkOwnKeys(section, problems);
             checkLimit(section, all, problems);
+            checkRedelivery(section, all, problems);
             if (valid) {
                 checkMerged(section, result, problems);
             }
@@ -133,7 +139,25 @@ final class AddressSettingsReader {
                 settings.find(AddressConfigKeys.MAX_DELIVERY_ATTEMPTS).orElse(null),
                 settings.find(AddressConfigKeys.DEAD_LETTER_ADDRESS).orElse(null),
                 settings.find(AddressConfigKeys.EXPIRY_ADDRESS).orElse(null),
+                new RedeliveryBackoff(
+                        settings.find(AddressConfigKeys.REDELIVERY_DELAY).map(Duration::toMillis).orElse(null),
+                        settings.find(AddressConfigKeys.REDELIVERY_DELAY_MULTIPLIER).orElse(null),
+                        settings.find(AddressConfigKeys.MAX_REDELIVERY_DELAY).map(Duration::toMillis).orElse(null)),
                 consumer);
+    }
+
+    private static void checkRedelivery(PatternEntry section, List<PatternEntry> all, List<ConfigProblem> problems) {
+        Long initial = section.rule().redelivery().initialMillis();
+        Long max = section.rule().redelivery().maxMillis();
+        if (initial != null && max != null && max < initial) {
+            section.reject(AddressConfigKeys.MAX_REDELIVERY_DELAY, "must be at least redelivery-delay", problems);
+        }
+        for (Option<?> option : BACKOFF_OPTIONS) {
+            if (section.settings().find(option).isPresent()
+                    && all.stream().allMatch(each -> each.rule().redelivery().initialMillis() == null)) {
+                section.reject(option, "has no effect: it requires redelivery-delay", problems);
+            }
+        }
     }
 
     /** Rejects keys that have no effect under the entry's own policy. */

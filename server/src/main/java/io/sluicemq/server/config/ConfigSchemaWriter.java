@@ -85,6 +85,7 @@ public final class ConfigSchemaWriter {
             // The broker reads scalars verbatim, so numbers and booleans are valid text.
             case TEXT, PATH, HOST_PORT -> any.add(typed("string")).add(typed("number")).add(typed("boolean"));
             case INTEGER -> any.add(bounded(option));
+            case DECIMAL -> any.add(typed("number"));
             case TRUE_OR_FALSE -> any.add(typed("boolean"));
             case SIZE -> any.add(typed("integer")).add(matching(SIZE));
             case SIZE_OR_PERCENT -> any.add(typed("integer")).add(matching(SIZE)).add(matching(PERCENT));

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.assertj.core.api.Assertions.within;
 
 import io.sluicemq.api.DeadLetterSettings;
+import io.sluicemq.api.RedeliveryBackoff;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.HostPort;
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -224,6 +226,32 @@ class ServerConfigTest {
                 .isEqualTo(new DeadLetterSettings(10, "DLQ", "EXPIRED"));
         assertThat(config.addressSettings().deadLetterSettingsOf("orders"))
                 .isEqualTo(new DeadLetterSettings(DeadLetterSettings.UNLIMITED, null, "EXPIRED"));
+    }
+
+    @Test
+    void shouldInheritEachRedeliveryKey() throws ConfigException {
+        AddressSettings settings = read("""
+                address-settings:
+                  - {match: "#", redelivery-delay: 1s, redelivery-delay-multiplier: 1.5}
+                  - {match: capped, max-redelivery-delay: 2s}
+                  - {match: immediate, redelivery-delay: 0}
+                """).addressSettings();
+
+        RedeliveryBackoff common = settings.deadLetterSettingsOf("orders").redelivery();
+        assertThat(Stream.of(1, 3, Integer.MAX_VALUE).map(common::delayMillis)).containsExactly(1000L, 2250L, 10_000L);
+        assertThat(settings.deadLetterSettingsOf("capped").redelivery().delayMillis(3)).isEqualTo(2000);
+        assertThat(settings.deadLetterSettingsOf("immediate").redelivery().isEnabled()).isFalse();
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', value = {
+        "redelivery-delay: 1s, redelivery-delay-multiplier: 0.5 | at least 1",
+        "redelivery-delay: 1s, redelivery-delay-multiplier: NaN | a number such as",
+        "redelivery-delay: 2s, max-redelivery-delay: 1s | must be at least redelivery-delay",
+        "redelivery-delay-multiplier: 2 | requires redelivery-delay"
+    })
+    void shouldRejectInvalidBackoff(String keys, String error) {
+        assertThat(problems("address-settings: [{match: a, " + keys + "}]")).singleElement().asString().contains(error);
     }
 
     @Test

@@ -2,6 +2,7 @@ package io.sluicemq.simulation;
 
 import io.sluicemq.api.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.RedeliveryBackoff;
 import io.sluicemq.base.BoundedUsage;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressLimits;
@@ -125,7 +126,8 @@ final class AddressLimitModel {
                 address, bytes(oneOf(random, 0, 700, 2000, 8000, 40_000)), bytes(oneOf(random, 0, 1, 3, 10, 40)),
                 policy, random.nextBoolean() ? null : oneOf(random, 0, 50, 80, 100),
                 policy == AddressFullPolicy.PAGE && !cycles ? bytes(oneOf(random, 0, 4000, 30_000)) : null,
-                random.nextInt(3) > 0 ? null : oneOf(random, 1, 50, 1000) * MILLI, null, null, null, null, consumers);
+                random.nextInt(3) > 0 ? null : oneOf(random, 1, 50, 1000) * MILLI, null, null, null, null,
+                RedeliveryBackoff.UNSET, consumers);
     }
 
     /** Chooses a policy compatible with the slow consumer policy. */

@@ -143,10 +143,9 @@ public final class QueueSnapshot {
         open(levels, number).residents.add(new ResidentEntry(
                 entry.sequence, entry.position, entry.share, entry.message.headerBytes(), entry.message.bodyBytes(),
                 entry.expiresAtMillis));
-        boolean counts = entry.queue.options().countsDeliveries();
         boolean delivered = entry.redelivered || !entry.isReady();
-        if (counts && entry.deliveryCount > 0 || delivered && entry.position > deliveredUpTo) {
-            failed.put(entry.position, counts ? entry.deliveryCount : 0);
+        if (entry.deliveryCount > 0 || delivered && entry.position > deliveredUpTo) {
+            failed.put(entry.position, entry.deliveryCount);
         }
     }
 

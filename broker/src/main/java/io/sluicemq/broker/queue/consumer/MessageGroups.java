@@ -5,6 +5,8 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import java.util.HashMap;
+import java.util.Map;
 
 /**
  * Assigns message groups to consumers. A group stays with one consumer, in order, until that consumer has ended and its
@@ -29,6 +31,8 @@ public final class MessageGroups {
     private int[] unsettled;
     /** Number of resident ready messages that belong to a group. */
     private int readyMessages;
+    /** The number of messages in a redelivery delay, by group; null if there are none. */
+    private Map<String, Integer> delayed;
 
     public MessageGroups(QueueConsumers consumers, Quota topologyMemory) {
         this.memory = topologyMemory;
@@ -71,7 +75,34 @@ public final class MessageGroups {
         return consumer.filterCost(entry) + (owner == null || owner == consumer ? 0 : owner.filterCost(entry));
     }
 
+    public boolean anyDelayed() {
+        return delayed != null;
+    }
+
+    /** Suspends the entry's group, if any, so that later messages do not overtake it during its redelivery delay. */
+    public void onDelayed(QueueEntry entry) {
+        if (entry.message.group() != null) {
+            if (delayed == null) {
+                delayed = new HashMap<>();
+            }
+            delayed.merge(entry.message.group(), 1, Integer::sum);
+        }
+    }
+
+    /** Resumes a group, which may be null, once all its delayed messages are requeued. */
+    public void onDelayEnded(String group) {
+        if (group != null && delayed.computeIfPresent(group, (name, count) -> count == 1 ? null : count - 1) == null) {
+            if (delayed.isEmpty()) {
+                delayed = null;
+            }
+            consumers.resetCursors();
+        }
+    }
+
     private boolean allows(QueueEntry entry, QueueConsumer consumer) {
+        if (delayed != null && delayed.containsKey(entry.message.group())) {
+            return false;
+        }
         if (owners == null) {
             return true;
         }

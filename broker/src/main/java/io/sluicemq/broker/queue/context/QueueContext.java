@@ -14,7 +14,7 @@ public interface QueueContext extends QueueEntryOwner {
     /** Returns the account in which publishers reserve capacity before they enqueue. */
     CapacityAccount account();
 
-    /** Returns whether an operator has paused deliveries. */
+    /** Returns whether deliveries are paused by an operator or because too many redeliveries are delayed. */
     boolean isPaused();
 
     boolean isRemoved();

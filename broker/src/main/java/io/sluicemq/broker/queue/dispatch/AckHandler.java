@@ -28,6 +28,9 @@ import io.sluicemq.broker.queue.pending.RateMeter;
 @LoopOwned
 public final class AckHandler {
 
+    /** The count saturates here, so that it neither overflows nor reaches values that the journal reserves. */
+    private static final int MAX_DELIVERY_COUNT = 1 << 30;
+
     private final QueueContext queue;
     private final ReadyMessages ready;
     private final PendingMessages pending;
@@ -40,12 +43,14 @@ public final class AckHandler {
     private final RateMeter rates;
     private final UnackedMessages unacked;
     private final Dispatcher dispatcher;
+    private final RedeliveryScheduler redeliveries;
     private QueuePager pager;
 
     public AckHandler(
             QueueContext queue, ReadyMessages ready, PendingMessages pending, DequeueHandler dequeue,
             ExpiryScheduler expiry, QueueConsumers consumers, MessageGroups groups,
-            UndeliverableHereIndex undeliverable, RateMeter rates, UnackedMessages unacked, Dispatcher dispatcher) {
+            UndeliverableHereIndex undeliverable, RateMeter rates, UnackedMessages unacked, Dispatcher dispatcher,
+            Runnable onRedeliveriesChanged) {
         this.queue = queue;
         this.ready = ready;
         this.pending = pending;
@@ -58,6 +63,11 @@ public final class AckHandler {
         this.loop = queue.loop();
         this.unacked = unacked;
         this.dispatcher = dispatcher;
+        this.redeliveries = new RedeliveryScheduler(queue, unacked, groups, this::requeue, onRedeliveriesChanged);
+    }
+
+    public RedeliveryScheduler redeliveries() {
+        return redeliveries;
     }
 
     public void enablePaging(QueuePager messages) {
@@ -76,6 +86,7 @@ public final class AckHandler {
             dequeue.remove(entry, RemovalReason.QUEUE_DELETED, true, completion);
             return false;
         }
+        boolean acquiredBefore = entry.acquiredBefore();
         boolean requeued = switch (outcome) {
             case ACCEPTED -> {
                 rates.countAcknowledged();
@@ -101,7 +112,11 @@ public final class AckHandler {
             if (isUndeliverableHere(outcome)) {
                 undeliverable.add(entry, consumer);
             }
-            requeue(entry);
+            if (queue.options().redelivery().isEnabled() && backsOff(outcome, consumer, acquiredBefore)) {
+                redeliveries.add(entry);
+            } else {
+                requeue(entry);
+            }
             if (completion != null) {
                 completion.succeed(loop);
             }
@@ -118,6 +133,19 @@ public final class AckHandler {
         return requeued;
     }
 
+    /**
+     * Returns whether the redelivery delay applies. Besides failures, it covers a message that is returned repeatedly
+     * by a consumer that would receive it again at once: Qpid JMS does that when an auto-acknowledge listener throws.
+     * A client that returns its prefetched messages has withdrawn its credit first.
+     */
+    private static boolean backsOff(Outcome outcome, QueueConsumer consumer, boolean acquiredBefore) {
+        return switch (outcome) {
+            case REQUEUED, REQUEUED_ELSEWHERE -> !consumer.isAdmin();
+            case RETURNED -> acquiredBefore && consumer.hasDemand();
+            default -> false;
+        };
+    }
+
     private static boolean isUndeliverableHere(Outcome outcome) {
         return outcome == Outcome.REQUEUED_ELSEWHERE || outcome == Outcome.RELEASED_ELSEWHERE
                 || outcome == Outcome.RETURNED_ELSEWHERE;
@@ -126,13 +154,13 @@ public final class AckHandler {
     /** Counts a failed delivery; at the delivery limit, dead-letters the message and returns false. */
     private boolean countFailure(QueueEntry entry, Completion completion) {
         entry.redelivered = true;
-        entry.deliveryCount++;
+        entry.deliveryCount = Math.min(entry.deliveryCount + 1, MAX_DELIVERY_COUNT);
         QueueOptions options = queue.options();
-        if (options.countsDeliveries() && entry.deliveryCount > options.deliveryLimit()) {
+        if (options.hasDeliveryLimit() && entry.deliveryCount > options.deliveryLimit()) {
             dequeue.deadLetter(entry, DeadLetterEvent.Reason.DELIVERY_LIMIT, completion);
             return false;
         }
-        if (options.countsDeliveries() && entry.isJournaled()) {
+        if (entry.isJournaled()) {
             queue.journal().recordFailedDelivery(entry.position, entry.deliveryCount);
         }
         return true;

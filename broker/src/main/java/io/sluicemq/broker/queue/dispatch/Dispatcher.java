@@ -129,8 +129,9 @@ public final class Dispatcher {
 
     /** Dispatches a newly paged message, which only filtering consumers can take out of order. */
     public void dispatchNewPaged() {
-        if (consumers.hasFiltering()) {
-            consumers.offerFiltering(false, scanner.isReading());
+        // All consumers filter while a delayed group may occupy the resident messages.
+        if (consumers.hasFiltering() || groups.anyDelayed()) {
+            consumers.offerFiltering(groups.anyDelayed(), scanner.isReading());
             dispatch();
         }
     }

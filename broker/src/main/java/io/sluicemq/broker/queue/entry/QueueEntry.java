@@ -26,6 +26,7 @@ public final class QueueEntry implements Delivery, Runnable {
     private static final byte DELIVERED = 2;
     private static final byte SETTLING = 3;
     private static final byte REMOVED = 4;
+    private static final byte DELAYED = 5;
 
     public final QueueEntryOwner queue;
     /**
@@ -61,6 +62,7 @@ public final class QueueEntry implements Delivery, Runnable {
     /** Consumers it must not be redelivered to, possibly including ended ones; null if none. */
     public QueueConsumer[] refusedBy;
 
+    /** Null while the message is ready or its redelivery is delayed. */
     public QueueConsumer consumer;
     /**
      * Journal position or {@link #NOT_JOURNALED}; changed by compaction. The lowest bit marks the transient record of
@@ -116,6 +118,15 @@ public final class QueueEntry implements Delivery, Runnable {
         consumer = null;
         completion = null;
         state = READY;
+    }
+
+    /** Detaches a settled entry from its consumer for the duration of a redelivery delay. */
+    public void markDelayed() {
+        consumer = null;
+        completion = null;
+        delivered = null;
+        waited = true;
+        state = DELAYED;
     }
 
     public void markRemoved() {
@@ -177,7 +188,7 @@ public final class QueueEntry implements Delivery, Runnable {
      * the consumer's reference is harmless, because a page-out never changes that reference.
      */
     public boolean isSent() {
-        return delivered == null && (consumer.hasEnded() || slot <= consumer.writtenBytes());
+        return delivered == null && (consumer == null || consumer.hasEnded() || slot <= consumer.writtenBytes());
     }
 
     @Override
@@ -206,8 +217,13 @@ public final class QueueEntry implements Delivery, Runnable {
     }
 
     @Override
-    public boolean hasDeliveryLimit() {
-        return queue.options().countsDeliveries();
+    public boolean reportsDeliveryCount() {
+        return queue.options().quorum() || queue.options().hasDeliveryLimit();
+    }
+
+    @Override
+    public boolean hasRedeliveryPolicy() {
+        return queue.options().hasDeliveryLimit() || queue.options().redelivery().isEnabled();
     }
 
     @Override

@@ -7,8 +7,8 @@ import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 
 /**
- * A queue's unsettled deliveries in delivery order, including those of ended consumers. The list is intrusive, so it
- * does not allocate.
+ * A queue's unsettled deliveries in delivery order, including those of ended consumers, and the messages whose
+ * redelivery is delayed. The list is intrusive, so it does not allocate.
  */
 @LoopOwned
 public final class UnackedMessages {

@@ -86,7 +86,7 @@ final class ForwardedDelivery implements LinkDelivery {
     }
 
     @Override
-    public boolean hasDeliveryLimit() {
+    public boolean reportsDeliveryCount() {
         return false;
     }
 

@@ -6,6 +6,7 @@ import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.RedeliveryBackoff;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.link.LinkQueueSpec;
 import java.util.Map;
@@ -25,7 +26,7 @@ import java.util.function.Function;
  * x-expiry-address           queue name                  receives expired messages instead
  * x-max-priority             0 to 255                    highest distinct priority
  * x-single-active-consumer   boolean                     delivers to one consumer until it ends
- * x-delivery-limit           0 or more                   redeliveries before a message is dead-lettered
+ * x-delivery-limit           negative for unlimited      redeliveries before a message is dead-lettered
  * x-queue-type               classic, quorum             quorum requires a durable queue
  * x-queue-mode               default, lazy               ignored; paging is automatic
  * x-queue-master-locator, x-queue-leader-locator, x-queue-version, x-ha-policy    ignored
@@ -60,12 +61,19 @@ public record QueueOptions(
         int maxPriority,
         boolean singleActiveConsumer,
         long deliveryLimit,
+        boolean quorum,
+        RedeliveryBackoff redelivery,
         boolean noLocal,
         MessageFilter filter,
         String noLocalIdentity) {
 
     /** The value of a numeric option that is not set. */
     public static final long NONE = -1;
+
+    /** A declared limit that is never reached; unlike {@link #NONE}, it overrides the defaults. */
+    private static final long UNLIMITED_DELIVERIES = Long.MAX_VALUE;
+    /** RabbitMQ 4's default. It applies only with a dead-letter target, because a default must not drop messages. */
+    private static final long QUORUM_DELIVERY_LIMIT = 20;
 
     private static final String DEFAULT_EXCHANGE = "";
     private static final long MAX_ROUTING_COST = 16 * MessageFilter.INLINE_COST;
@@ -81,11 +89,7 @@ public record QueueOptions(
 
     /** Fills unset options from address settings. A declared dead-letter exchange overrides both addresses. */
     public QueueOptions withDefaults(DeadLetterSettings settings) {
-        if (settings.equals(DeadLetterSettings.NONE)) {
-            return this;
-        }
         boolean inheritsTarget = deadLetterExchange == null && settings.deadLetterAddress() != null;
-        boolean inheritsLimit = !countsDeliveries() && settings.maxDeliveryAttempts() != DeadLetterSettings.UNLIMITED;
         return new QueueOptions(
                 durable, exclusive, autoDelete, deletedWithConnection, messageTtlMillis, expiresMillis, maxMessages,
                 maxBodyBytes, overflow,
@@ -93,8 +97,19 @@ public record QueueOptions(
                 inheritsTarget ? settings.deadLetterAddress() : deadLetterRoutingKey,
                 deadLetters() ? expiryAddress : settings.expiryAddress(),
                 maxPriority, singleActiveConsumer,
-                inheritsLimit ? settings.maxDeliveryAttempts() - 1L : deliveryLimit,
+                effectiveDeliveryLimit(settings), quorum, settings.redelivery(),
                 noLocal, filter, noLocalIdentity);
+    }
+
+    private long effectiveDeliveryLimit(DeadLetterSettings settings) {
+        if (deliveryLimit != NONE) {
+            return deliveryLimit;
+        }
+        if (settings.maxDeliveryAttempts() != DeadLetterSettings.UNLIMITED) {
+            return settings.maxDeliveryAttempts() - 1L;
+        }
+        boolean hasTarget = deadLetterExchange != null || settings.deadLetterAddress() != null;
+        return quorum && hasTarget ? QUORUM_DELIVERY_LIMIT : NONE;
     }
 
     /** Returns whether the queue filters messages in addition to its bindings. */
@@ -119,9 +134,8 @@ public record QueueOptions(
         return cost > MessageFilter.INLINE_COST ? cost : 0;
     }
 
-    /** Returns whether there is a delivery limit. */
-    public boolean countsDeliveries() {
-        return deliveryLimit != NONE;
+    public boolean hasDeliveryLimit() {
+        return deliveryLimit != NONE && deliveryLimit != UNLIMITED_DELIVERIES;
     }
 
     /** Returns whether the queue has a dead-letter exchange or expiry address. */
@@ -219,7 +233,10 @@ public record QueueOptions(
             maxPriority = (int) levels - 1;
         }
 
-        long deliveryLimit = in.number("x-delivery-limit", NONE, 0, Long.MAX_VALUE);
+        long deliveryLimit = in.number("x-delivery-limit", NONE, Long.MIN_VALUE, Long.MAX_VALUE);
+        if (deliveryLimit < 0 && in.has("x-delivery-limit")) {
+            deliveryLimit = UNLIMITED_DELIVERIES;
+        }
         long qpidDeliveries = in.number("x-qpid-maximum-delivery-count", 0, 0, Integer.MAX_VALUE);
         if (qpidDeliveries > 0) {
             deliveryLimit = qpidDeliveries - 1;
@@ -253,6 +270,8 @@ public record QueueOptions(
                 maxPriority,
                 in.flag("x-single-active-consumer"),
                 deliveryLimit,
+                type.equals("quorum"),
+                RedeliveryBackoff.UNSET,
                 in.flag("no-local"),
                 LinkQueueSpec.linkOf(spec) == null ? in.filter("x-filter", filters) : new LinkQueueFilter(),
                 in.identity("x-no-local"));

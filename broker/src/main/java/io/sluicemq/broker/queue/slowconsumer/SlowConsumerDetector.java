@@ -253,7 +253,7 @@ public final class SlowConsumerDetector {
         }
         QueueEntry entry = unsettled.oldest();
         for (int scanned = 0; entry != null && scanned < MAX_SCANNED; scanned++) {
-            ConsumerProgress progress = progress(entry.consumer);
+            ConsumerProgress progress = entry.consumer == null ? null : progress(entry.consumer);
             if (progress != null) {
                 progress.oldestUnsettledMillis =
                         Math.min(progress.oldestUnsettledMillis, OldestMessageAge.readySinceMillis(entry.message));

@@ -563,7 +563,7 @@ final class ChannelConsumeHandler {
     }
 
     private void resend(long tag, Delivery delivery, ChannelConsumer consumer) {
-        if (consumer == null || consumer.ended()) {
+        if (consumer == null || consumer.ended() || delivery.hasRedeliveryPolicy()) {
             settle(delivery, consumer, Outcome.REQUEUED);
         } else {
             limiter.onSettled();

@@ -35,7 +35,7 @@ final class DeliveryHeaderEncoder {
     }
 
     private static boolean failedBefore(Delivery delivery) {
-        return delivery.hasDeliveryLimit() && delivery.deliveryCount() > 0;
+        return delivery.reportsDeliveryCount() && delivery.deliveryCount() > 0;
     }
 
     private static byte[] encode(BasicProperties properties, List<DeadLetterEvent> deaths, Delivery delivery) {

@@ -51,8 +51,13 @@ record ResentDelivery(Delivery original, ReloadedMessage reloaded) implements De
     }
 
     @Override
-    public boolean hasDeliveryLimit() {
-        return original.hasDeliveryLimit();
+    public boolean hasRedeliveryPolicy() {
+        return original.hasRedeliveryPolicy();
+    }
+
+    @Override
+    public boolean reportsDeliveryCount() {
+        return original.reportsDeliveryCount();
     }
 
     @Override

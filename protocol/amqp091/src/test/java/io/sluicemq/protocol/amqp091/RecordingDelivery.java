@@ -65,7 +65,7 @@ final class RecordingDelivery implements Delivery {
     }
 
     @Override
-    public boolean hasDeliveryLimit() {
+    public boolean reportsDeliveryCount() {
         return counted;
     }
 

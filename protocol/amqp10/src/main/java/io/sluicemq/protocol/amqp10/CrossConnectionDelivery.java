@@ -91,8 +91,8 @@ final class CrossConnectionDelivery implements Delivery {
     }
 
     @Override
-    public boolean hasDeliveryLimit() {
-        return delivery.hasDeliveryLimit();
+    public boolean reportsDeliveryCount() {
+        return delivery.reportsDeliveryCount();
     }
 
     @Override

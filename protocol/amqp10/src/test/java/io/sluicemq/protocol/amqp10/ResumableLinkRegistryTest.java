@@ -781,7 +781,7 @@ class ResumableLinkRegistryTest {
         }
 
         @Override
-        public boolean hasDeliveryLimit() {
+        public boolean reportsDeliveryCount() {
             return false;
         }
 

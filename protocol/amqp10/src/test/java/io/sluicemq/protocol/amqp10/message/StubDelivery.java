@@ -17,7 +17,7 @@ record StubDelivery(Message message, boolean redelivered, int deliveryCount, lon
     }
 
     @Override
-    public boolean hasDeliveryLimit() {
+    public boolean reportsDeliveryCount() {
         return deliveryCount > 0;
     }
 

@@ -31,7 +31,7 @@ class AutoCreatedQueueTest {
     private DeadLetterSettings settings(String queue) {
         QueueOptions options = ((ServerSession) peer.client).host().table().queue(queue).queue().options();
         return new DeadLetterSettings(
-                options.countsDeliveries() ? (int) options.deliveryLimit() + 1 : DeadLetterSettings.UNLIMITED,
+                options.hasDeliveryLimit() ? (int) options.deliveryLimit() + 1 : DeadLetterSettings.UNLIMITED,
                 options.deadLetterRoutingKey(), options.expiryAddress());
     }
 

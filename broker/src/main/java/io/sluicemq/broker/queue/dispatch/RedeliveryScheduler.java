@@ -1,0 +1,161 @@
+package io.sluicemq.broker.queue.dispatch;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.consumer.MessageGroups;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.entry.UnackedAllowance;
+import io.sluicemq.broker.queue.index.UnackedMessages;
+import java.util.List;
+import java.util.PriorityQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/**
+ * Holds a queue's failed messages until their redelivery delay ends or they expire, then requeues them at their
+ * original positions.
+ *
+ * <p>A delayed entry has no consumer but stays in {@link UnackedMessages}, so that paging, checkpoints and compaction
+ * treat it like any unacknowledged message. An {@link UnackedAllowance} bounds the memory that paging cannot free.
+ */
+@LoopOwned
+public final class RedeliveryScheduler {
+
+    private static final int MAX_DUE_PER_ITERATION = 1024;
+    /** The heap size of a {@link DelayedEntry} and its slot. */
+    private static final int ENTRY_BYTES = 40;
+
+    private record DelayedEntry(QueueEntry entry, long failedAtNanos, long dueNanos)
+            implements Comparable<DelayedEntry> {
+
+        @Override
+        public int compareTo(DelayedEntry other) {
+            int order = Long.signum(dueNanos - other.dueNanos);
+            return order != 0 ? order : Long.compare(entry.sequence, other.entry.sequence);
+        }
+    }
+
+    private final QueueContext queue;
+    private final UnackedMessages unacked;
+    private final MessageGroups groups;
+    private final Consumer<QueueEntry> requeue;
+    private final Runnable onChanged;
+    /** Null while no message is delayed. */
+    private PriorityQueue<DelayedEntry> heap;
+    /** Null until first needed. */
+    private UnackedAllowance allowance;
+
+    private Loop.Timer timer;
+    private long sizeBytes;
+
+    /** @param onChanged runs after due messages were requeued, and when {@link #isFull} may have become false */
+    RedeliveryScheduler(
+            QueueContext queue, UnackedMessages unacked, MessageGroups groups, Consumer<QueueEntry> requeue,
+            Runnable onChanged) {
+        this.queue = queue;
+        this.unacked = unacked;
+        this.groups = groups;
+        this.requeue = requeue;
+        this.onChanged = onChanged;
+    }
+
+    public int size() {
+        return heap == null ? 0 : heap.size();
+    }
+
+    public long sizeBytes() {
+        return sizeBytes;
+    }
+
+    /** Returns whether the delayed messages have used their share of memory, so that dispatch must pause. */
+    public boolean isFull() {
+        return allowance != null && allowance.isExhausted();
+    }
+
+    /** Starts the delay of a settled entry. */
+    void add(QueueEntry entry) {
+        if (allowance == null) {
+            allowance = new UnackedAllowance(queue.memory().unackedPool(), () -> queue.loop().execute(onChanged));
+        }
+        if (heap == null) {
+            heap = new PriorityQueue<>();
+        }
+        entry.markDelayed();
+        unacked.add(entry);
+        groups.onDelayed(entry);
+        allowance.add(entry.message);
+        sizeBytes += entry.message.sizeBytes();
+        queue.metrics().addScheduled(1);
+        insert(entry, queue.loop().nanoTime());
+        if (heap.peek().entry == entry) {
+            restartTimer();
+        }
+        queue.memory().addIndexBytes(ENTRY_BYTES);
+    }
+
+    private void insert(QueueEntry entry, long failedAtNanos) {
+        long now = queue.loop().nanoTime();
+        long delayMillis = queue.options().redelivery().delayMillis(entry.deliveryCount);
+        long waitNanos = TimeUnit.MILLISECONDS.toNanos(delayMillis) - (now - failedAtNanos);
+        if (entry.expiresAtMillis != QueueEntry.NEVER) {
+            // The extra millisecond covers rounding, so that the message has expired when it is requeued.
+            long ttlMillis = Math.max(0, entry.expiresAtMillis - queue.loop().currentTimeMillis()) + 1;
+            waitNanos = Math.min(waitNanos, TimeUnit.MILLISECONDS.toNanos(ttlMillis));
+        }
+        heap.add(new DelayedEntry(entry, failedAtNanos, now + waitNanos));
+    }
+
+    /** Applies the queue's current back-off to the messages that are already delayed. */
+    public void reschedule() {
+        if (heap != null) {
+            List<DelayedEntry> all = List.copyOf(heap);
+            heap.clear();
+            all.forEach(each -> insert(each.entry, each.failedAtNanos));
+            restartTimer();
+        }
+    }
+
+    /** Ends all delays without dispatching. */
+    public void requeueAll() {
+        while (heap != null) {
+            requeueFirst();
+        }
+        restartTimer();
+    }
+
+    private void restartTimer() {
+        if (timer != null) {
+            timer.cancel();
+        }
+        timer = heap == null ? null : queue.loop().schedule(Math.max(0, nanosUntilDue()), this::requeueDue);
+    }
+
+    private long nanosUntilDue() {
+        return heap.peek().dueNanos - queue.loop().nanoTime();
+    }
+
+    private void requeueDue() {
+        timer = null;
+        for (int i = 0; i < MAX_DUE_PER_ITERATION && heap != null && nanosUntilDue() <= 0; i++) {
+            requeueFirst();
+        }
+        restartTimer();
+        onChanged.run();
+    }
+
+    private void requeueFirst() {
+        QueueEntry entry = heap.remove().entry;
+        if (heap.isEmpty()) {
+            heap = null;
+        }
+        String group = entry.message.group();
+        unacked.remove(entry);
+        allowance.remove(entry.message);
+        sizeBytes -= entry.message.sizeBytes();
+        queue.metrics().addScheduled(-1);
+        requeue.accept(entry);
+        groups.onDelayEnded(group);
+        queue.memory().addIndexBytes(-ENTRY_BYTES);
+    }
+}
