@@ -10,11 +10,18 @@ public interface ConsumerOperations {
     void subscribe(ConsumerSpec spec, ConsumerTarget target, Callback<ConsumerHandle> callback);
 
     /**
-     * Fetches the message at the head of a queue; the result is null if none is ready.
+     * Fetches the first ready message that the constraint, if any, allows; the result is null if there is none.
      *
      * @param settled whether the message is acknowledged automatically
      */
-    void get(String queue, boolean settled, Callback<@Nullable Delivery> callback);
+    void get(
+            String queue, boolean settled, @Nullable DeliveryConstraint constraint,
+            Callback<@Nullable Delivery> callback);
+
+    /** Fetches the message at the head of a queue. */
+    default void get(String queue, boolean settled, Callback<@Nullable Delivery> callback) {
+        get(queue, settled, null, callback);
+    }
 
     /**
      * Opens a direct reply-to address. Messages published to its name through the default exchange go straight to

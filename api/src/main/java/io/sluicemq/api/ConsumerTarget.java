@@ -1,5 +1,7 @@
 package io.sluicemq.api;
 
+import org.jspecify.annotations.Nullable;
+
 /** Receives a consumer's deliveries on the client's event loop, after {@link BrokerSession#subscribe} has completed. */
 public interface ConsumerTarget {
 
@@ -8,6 +10,11 @@ public interface ConsumerTarget {
      * disconnected. Report its bytes with {@link ConsumerHandle#written} once they are written.
      */
     void deliver(Delivery delivery);
+
+    /** Returns the limit on what this consumer can receive, or null. Called once, when it subscribes. */
+    default @Nullable DeliveryConstraint constraint() {
+        return null;
+    }
 
     /** The broker cancelled the consumer, for example because its queue was deleted. No further calls follow. */
     void onCancelled(String reason);

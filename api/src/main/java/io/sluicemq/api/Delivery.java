@@ -15,11 +15,8 @@ public interface Delivery {
         ACCEPTED,
         /** The message is dead-lettered, or dropped if the queue has no dead-letter destination. */
         REJECTED,
-        /**
-         * The message cannot be sent to this client. It is dead-lettered or dropped, but does not count as rejected by
-         * a consumer, so a cycle of dead-letter exchanges cannot bring it back.
-         */
-        UNDELIVERABLE,
+        /** Used only by the broker: the queue's own filter excludes the message, which is removed. */
+        FILTERED,
         /** The message returns to its position and its delivery count is incremented. */
         REQUEUED,
         /** The message never reached the client and returns to its position unchanged. */

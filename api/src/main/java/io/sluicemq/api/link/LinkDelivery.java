@@ -8,7 +8,7 @@ import java.util.List;
  *
  * <ul>
  *   <li>{@code RELEASED} and {@code RETURNED}: the peer has certainly not stored the message. It is requeued.
- *   <li>{@code REJECTED} and {@code UNDELIVERABLE}: the peer refuses this message. It is dead-lettered if the queue has
+ *   <li>{@code REJECTED}: the peer refuses this message. It is dead-lettered if the queue has
  *       a dead-letter address. Otherwise, as for the {@code ELSEWHERE} outcomes, this session's link skips it.
  *   <li>{@code REQUEUED}: the result is unknown. A numbered message stays in doubt.
  * </ul>

@@ -7,6 +7,7 @@ import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.DeliveryConstraint;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
 import io.sluicemq.api.RemovalReason;
@@ -503,6 +504,11 @@ public final class Queue implements QueueContext {
     @Override
     public void onMessageReleased() {
         trimUnacked();
+    }
+
+    @Override
+    public void onSkipped(Object client, DeliveryConstraint constraint) {
+        effects.onSkipped(toString(), client.toString(), constraint.description());
     }
 
     @Override

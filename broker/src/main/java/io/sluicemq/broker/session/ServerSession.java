@@ -10,6 +10,7 @@ import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
+import io.sluicemq.api.DeliveryConstraint;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.OutputHold;
 import io.sluicemq.api.Producer;
@@ -721,7 +722,7 @@ public final class ServerSession
     }
 
     @Override
-    public void get(String name, boolean settled, Callback<Delivery> callback) {
+    public void get(String name, boolean settled, DeliveryConstraint constraint, Callback<Delivery> callback) {
         if (rejectIf(authorizer.read(name), callback)) {
             return;
         }
@@ -733,7 +734,7 @@ public final class ServerSession
         ConsumerSpec once = new ConsumerSpec(
                 name, "", settled, false, false, 0, false, 0,
                 admin ? Map.of(QueueConsumer.ADMIN_ARGUMENT, true) : Map.of());
-        QueueConsumer consumer = new QueueConsumer(once, new GetTarget(callback), context.loop, this);
+        QueueConsumer consumer = new QueueConsumer(once, new GetTarget(constraint, callback), context.loop, this);
         proxy.run(context.loop, () -> {
             Queue queue = proxy.queue();
             if (queue.isRemoved()) {
@@ -748,7 +749,7 @@ public final class ServerSession
     }
 
     /** Receives the single message of a get. */
-    private record GetTarget(Callback<Delivery> callback) implements ConsumerTarget {
+    private record GetTarget(DeliveryConstraint constraint, Callback<Delivery> callback) implements ConsumerTarget {
 
         @Override
         public void deliver(Delivery delivery) {

@@ -6,6 +6,7 @@ import io.sluicemq.api.Message;
 import io.sluicemq.api.OutputHold;
 import io.sluicemq.api.RemovalReason;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.WorkScheduler;
@@ -34,6 +35,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -45,6 +47,7 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
 
     private final VirtualHost host;
     private final LoopContext context;
+    private final LogRateLimiter skipLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private final DeadLetterPublisher deadLetters;
     private final List<Runnable> awaitingJournal = new ArrayList<>(0);
 
@@ -150,6 +153,14 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
     @Override
     public UnackedAllowance.Pool unackedPool() {
         return context.memory.unackedPool();
+    }
+
+    @Override
+    public void onSkipped(String queue, String connection, String limit) {
+        if (skipLog.tryAcquire(context.loop.nanoTime()) > 0) {
+            LogEvent.MESSAGE_SKIPPED.log(LOG, "Left a message in {} for other consumers: it exceeds {} of connection {}",
+                    queue, limit, connection);
+        }
     }
 
     @Override

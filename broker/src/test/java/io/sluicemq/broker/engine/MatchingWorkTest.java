@@ -157,13 +157,17 @@ class MatchingWorkTest {
         assertThat(client.depth("dead")).isEqualTo(100);
     }
 
-    @Test
-    void shouldReportAMessageThatASubscriptionDropsAtTheLimit() {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldTreatAMessageOverTheLimitAsAMatchWithoutADeadLetterAddress(boolean consumerFilters) {
         client.declares("q", Map.of("x-filter", "" + (MessageFilter.MAX_COST + 1)));
 
         client.publishesConfirmed(message("", "q", "m0")).result();
 
         assertThat(broker.counters().refusedByUserLimit()).isOne();
-        assertThat(broker.counters().droppedByRejection()).isOne();
+        TestConsumer consumer = consume(consumerFilters ? new Every(1, 0) : null, 1);
+        client.does(() -> consumer.port.limit(1));
+        assertThat(consumer.texts()).containsExactly("m0");
+        assertThat(even.looks).isZero();
     }
 }

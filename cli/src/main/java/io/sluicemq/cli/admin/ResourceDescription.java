@@ -57,6 +57,8 @@ final class ResourceDescription {
                 + CellFormat.bytes("memory").apply(json), queue);
         out.field("Paged out", CellFormat.text("messages_in_log_only"), queue);
         out.field("Oldest", CellFormat.millis("oldest_message_age_ms"), queue);
+        out.field("Enqueued", CellFormat.text("enqueued_messages"), queue);
+        out.field("Removed", CellFormat.text("removed_messages"), queue);
         out.field("Dropped", CellFormat.text("dropped_messages"), queue);
         out.field("Rejected", CellFormat.text("refused_messages"), queue);
         out.rates(queue);

@@ -90,9 +90,9 @@ class ResourceExhaustionTest {
         }
     }
 
-    /** A message whose header is too large for the consumer would be dead-lettered back to its queue forever. */
+    /** A message whose header is too large for the consumer must not circulate through its dead-letter exchange. */
     @Test
-    void shouldBreakCycleOfUndeliverableMessage() throws IOException {
+    void shouldKeepUndeliverableMessagesWithoutCycling() throws IOException {
         byte[] large =
                 new RawArguments().shortInt(0x2000).table(table -> table.field("large", "x".repeat(6000))).toBytes();
         try (Amqp091HostileClient peer = broker.peer();
@@ -105,9 +105,10 @@ class ResourceExhaustionTest {
             for (int i = 0; i < 100; i++) {
                 peer.send(RawFrames.publish(1, "", "q", false, false), RawFrames.header(1, 0, large));
             }
-            await().untilAsserted(() -> assertThat(broker.broker().counters().droppedInCycles()).isEqualTo(100));
+            await().untilAsserted(() -> assertThat(broker.broker().counters().readyMessages()).isEqualTo(100));
             peer.send(RawFrames.message(1, "", "q", new byte[1], 100));
             consumer.expect(1, 60, 60);
+            assertThat(broker.broker().counters().deadLettered()).isZero();
             consumer.reset();
             peer.send(RawFrames.queueDelete(1, "q"));
             peer.expect(1, 50, 41);

@@ -11,6 +11,7 @@ import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.engine.EngineInspector.BlockedRequestView;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.QueueStatistics;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
@@ -62,6 +63,9 @@ final class AccountInvariantChecker {
                 idle && !broker.workers.isReady() && !view.waitsForJournal() && !deadLettersWaitForJournal();
         for (Queue queue : view.queues()) {
             checkLimit(queue.account(), quiescent);
+            if (idle) {
+                checkRemovals(queue);
+            }
             statistics.pagedOut(queue.unsettledBytes() > queue.unsettledResidentBytes(),
                     queue.deadLetterBacklog() > 0);
         }
@@ -77,6 +81,18 @@ final class AccountInvariantChecker {
             limits.settled();
             compare();
         }
+    }
+
+    /** No message leaves a queue without a reason, and none is counted twice. */
+    private void checkRemovals(Queue queue) {
+        List<QueueStatistics> sample = new ArrayList<>(1);
+        broker.loops.get(queue.loop().index()).run(() -> sample.add(queue.statistics()));
+        QueueStatistics now = sample.getFirst();
+        long held = (long) now.readyMessages() + now.delayedMessages() + now.unsettledMessages();
+        long removed = now.removedMessages().values().stream().mapToLong(Long::longValue).sum();
+        InvariantViolationError.unless(now.enqueuedMessages() == held + removed,
+                "%s enqueued %d messages, but holds %d and removed %s", queue, now.enqueuedMessages(), held,
+                now.removedMessages());
     }
 
     /** The ring policy applies only to queues. */

@@ -64,15 +64,15 @@ public final class MessageGroups {
 
     /** Returns whether the message matches the consumer and its group, if any, may go to that consumer. */
     public boolean accepts(QueueConsumer consumer, QueueEntry entry) {
-        return consumer.matches(entry)
-                && (entry.message.group() == null || consumer.browses() || allows(entry, consumer));
+        boolean ignoresGroups = consumer.browses() || consumer.hasEnded(); // a get is an ended consumer
+        return consumer.matches(entry) && (entry.message.group() == null || ignoresGroups || allows(entry, consumer));
     }
 
     /** Returns the {@link MessageFilter#cost} of {@link #accepts}. */
     public long cost(QueueConsumer consumer, QueueEntry entry) {
         String group = entry.message.group();
         QueueConsumer owner = owners == null || group == null ? null : owners[bucket(group)];
-        return consumer.filterCost(entry) + (owner == null || owner == consumer ? 0 : owner.filterCost(entry));
+        return consumer.matchCost(entry) + (owner == null || owner == consumer ? 0 : owner.matchCost(entry));
     }
 
     public boolean anyDelayed() {
@@ -122,7 +122,7 @@ public final class MessageGroups {
                     && each.rank() == consumer.rank()
                     && each.canTake()
                     && consumers.isEligible(each)
-                    && each.filterCost(entry) <= MessageFilter.INLINE_COST
+                    && each.matchCost(entry) <= MessageFilter.INLINE_COST
                     && each.matches(entry)) {
                 chosen = each;
             }

@@ -59,12 +59,12 @@ public final class QueueConsumers {
         return local > 0;
     }
 
-    /** Turns an unfiltered link into a filtering consumer. */
-    public void startScanning(QueueConsumer link) {
-        link.linkScans = true;
+    /** Turns an unfiltered consumer into a filtering one. */
+    public void startScanning(QueueConsumer consumer) {
+        consumer.scans = true;
         filtering++;
-        link.cursor().reset();
-        offer(link);
+        consumer.cursor().reset();
+        offer(consumer);
     }
 
     public boolean hasUnfiltered() {
@@ -231,7 +231,7 @@ public final class QueueConsumers {
                 if (grouped || consumer.filters()) {
                     // A browser may have seen it already.
                     if (!consumer.browses() && (!entry.message.hasContent()
-                            || consumer.filterCost(entry) > MessageFilter.INLINE_COST
+                            || consumer.matchCost(entry) > MessageFilter.INLINE_COST
                             || consumer.matches(entry))) {
                         consumer.cursor().onRequeued(level, entry.sequence);
                     }

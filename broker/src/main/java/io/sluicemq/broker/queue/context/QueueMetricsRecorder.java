@@ -13,6 +13,9 @@ public interface QueueMetricsRecorder {
     /** Counts and audits work that the queue refused because of a limit. */
     void onLimitExceeded(String details);
 
+    /** Logs that a consumer skips messages that exceed its limit. */
+    void onSkipped(String queue, String connection, String limit);
+
     /** Counts a message that was dropped instead of dead-lettered. */
     void onDropped(DeadLetterEvent.Reason reason);
 

@@ -97,8 +97,8 @@ public final class AckHandler {
                 dequeue.deadLetter(entry, DeadLetterEvent.Reason.REJECTED, completion);
                 yield false;
             }
-            case UNDELIVERABLE -> {
-                dequeue.deadLetter(entry, DeadLetterEvent.Reason.DELIVERY_LIMIT, completion);
+            case FILTERED -> {
+                dequeue.remove(entry, RemovalReason.FILTERED, false, completion);
                 yield false;
             }
             case REQUEUED, REQUEUED_ELSEWHERE -> countFailure(entry, completion);

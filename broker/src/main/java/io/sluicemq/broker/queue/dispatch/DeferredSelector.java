@@ -47,21 +47,27 @@ final class DeferredSelector {
                 return entry;
             }
             if (cost > MessageFilter.MAX_COST) {
-                String outcome = queue.options().deadLetters(DeadLetterEvent.Reason.REJECTED)
-                        ? "the message is dead-lettered"
-                        : "the message is dropped because the queue has no dead-letter address";
-                queue.metrics().onLimitExceeded("selector of " + queue + " over the matching work limit; " + outcome);
+                boolean deadLetters = queue.options().deadLetters(DeadLetterEvent.Reason.REJECTED);
+                queue.metrics().onLimitExceeded("selector of " + queue + " over the matching work limit; the message is "
+                        + (deadLetters ? "dead-lettered" : "treated as a match"));
+                if (!deadLetters) {
+                    return markMatched(entry); // it may match, so dropping it could lose a confirmed message
+                }
                 dequeue.evict(entry, DeadLetterEvent.Reason.REJECTED);
             } else if (pay(cost)) {
                 if (queue.options().filter().matches(entry.message)) {
-                    matchedLevel = ready.level(entry);
-                    matchedSequence = entry.sequence;
-                    return entry;
+                    return markMatched(entry);
                 }
                 dequeue.discard(entry, RemovalReason.FILTERED);
             }
         }
         return null;
+    }
+
+    private QueueEntry markMatched(QueueEntry entry) {
+        matchedLevel = ready.level(entry);
+        matchedSequence = entry.sequence;
+        return entry;
     }
 
     private boolean pay(long cost) {

@@ -22,6 +22,7 @@ import io.sluicemq.broker.queue.pending.PendingMessages;
 import io.sluicemq.broker.queue.pending.RateMeter;
 import java.util.ArrayDeque;
 import java.util.List;
+import java.util.function.Consumer;
 
 /**
  * Dispatches a queue's ready messages to consumers, browsers and gets, and completes drain requests. Dispatch stops
@@ -109,6 +110,9 @@ public final class Dispatcher {
             do {
                 dispatchAgain = false;
                 while (dispatchOne()) {}
+                if (!gets.isEmpty() && gets.peek().receiver.scans) {
+                    serveGets();
+                }
             } while (dispatchAgain || scanner.read());
         } finally {
             dispatching = false;
@@ -157,7 +161,7 @@ public final class Dispatcher {
             consumer.mayMatch &= !filters || consumer.isScanPending();
             return true;
         }
-        if (consumer.linkRule != null && !filters && !consumer.matches(entry)) {
+        if (!filters && !(consumer.linkRule == null ? consumer.canReceive(entry) : consumer.matches(entry))) {
             consumers.startScanning(consumer);
             return true;
         }
@@ -349,7 +353,12 @@ public final class Dispatcher {
     }
 
     boolean canTake(QueueConsumer consumer) {
-        return consumer.canTake() && consumers.isEligible(consumer) && !dequeue.isDeadLetterBacklogFull();
+        return (isNextGet(consumer) || consumer.canTake() && consumers.isEligible(consumer))
+                && !dequeue.isDeadLetterBacklogFull();
+    }
+
+    private boolean isNextGet(QueueConsumer consumer) {
+        return !gets.isEmpty() && gets.peek().receiver == consumer;
     }
 
     void offer(QueueConsumer consumer) {
@@ -376,6 +385,11 @@ public final class Dispatcher {
 
     /** Delivers an entry that was extracted from the paged index. */
     public void deliverPaged(QueueEntry entry, QueueConsumer consumer) {
+        if (isNextGet(consumer)) {
+            completeGet(entry, pending::onRemoved);
+            loop.execute(this::serveGets);
+            return;
+        }
         pending.onRemoved(entry);
         assign(entry, consumer);
         entry.deliver(loop);
@@ -496,25 +510,44 @@ public final class Dispatcher {
             if (!removed && dequeue.isDeadLetterBacklogFull()) {
                 return; // resumed when the dead-letter backlog shrinks
             }
-            QueueEntry entry = removed ? null : nextUnexpired();
-            if (entry == null && !removed && ready.size() > 0) {
+            QueueConsumer receiver = gets.peek().receiver;
+            QueueEntry entry = null;
+            if (!removed && ready.size() > 0) {
+                if (receiver.isScanPending()) {
+                    return;
+                }
+                entry = receiver.scans ? nextFor(receiver) : nextUnexpired();
+            }
+            if (!isNextGet(receiver)) {
+                continue; // expiry re-entered this method
+            }
+            if (entry != null && !receiver.scans && !receiver.canReceive(entry)) {
+                receiver.scans = true;
+            } else if (entry != null) {
+                completeGet(entry, pending::remove);
+            } else if (removed || ready.size() == 0 || receiver.scans && !receiver.isScanPending()) {
+                gets.poll().ifEmpty.run();
+            } else if (receiver.scans) {
+                dispatch(); // starts the scan's read
+                return;
+            } else {
                 readAhead();
                 return;
             }
-            PendingGet next = gets.poll();
-            if (entry == null) {
-                next.ifEmpty.run();
-            } else {
-                OutputHold hold = queue.memory().holdOutput(null, entry.message, !next.receiver.isPresettled());
-                take(entry, next.receiver);
-                entry.remaining = ready.size();
-                entry.deliver(loop);
-                if (hold != OutputHold.NONE) {
-                    // By then the protocol has its own hold.
-                    Loop client = next.receiver.clientLoop();
-                    loop.send(client, () -> client.send(loop, hold::release));
-                }
-            }
+        }
+    }
+
+    private void completeGet(QueueEntry entry, Consumer<QueueEntry> removeFromReady) {
+        QueueConsumer receiver = gets.poll().receiver;
+        OutputHold hold = queue.memory().holdOutput(null, entry.message, !receiver.isPresettled());
+        removeFromReady.accept(entry);
+        assign(entry, receiver);
+        entry.remaining = ready.size();
+        entry.deliver(loop);
+        if (hold != OutputHold.NONE) {
+            // By then the protocol has its own hold.
+            Loop client = receiver.clientLoop();
+            loop.send(client, () -> client.send(loop, hold::release));
         }
     }
 }

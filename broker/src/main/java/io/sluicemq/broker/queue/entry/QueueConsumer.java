@@ -3,6 +3,8 @@ package io.sluicemq.broker.queue.entry;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.DeliveryConstraint;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.base.Loop;
@@ -30,6 +32,11 @@ public final class QueueConsumer {
     private final ConsumerTarget sink;
     private final Loop clientLoop;
     private final Object client;
+
+    /** Null if it can receive every message. */
+    private final DeliveryConstraint constraint;
+
+    private boolean skipReported;
     private int credit;
     private int granted;
     private boolean creditRequested;
@@ -67,13 +74,14 @@ public final class QueueConsumer {
     /** Selects the messages that a link to another broker may take; null for any other consumer. */
     public Predicate<QueueEntry> linkRule;
 
-    /** Whether the link rule has excluded a message. Until then the link takes the head of the queue. */
-    public boolean linkScans;
+    /** Whether its constraint or link rule has excluded a message. Until then it takes the head of the queue. */
+    public boolean scans;
 
     /** @param client the identity of its connection */
     public QueueConsumer(ConsumerSpec spec, ConsumerTarget sink, Loop clientLoop, Object client) {
         this.spec = spec;
         this.sink = sink;
+        this.constraint = sink.constraint();
         this.clientLoop = clientLoop;
         this.client = client;
         this.credit = isPresettled() || spec.prefetch() == 0 ? UNLIMITED : spec.prefetch();
@@ -130,24 +138,51 @@ public final class QueueConsumer {
 
     /** Returns whether it scans for messages instead of taking the head of the queue. */
     public boolean filters() {
-        return spec.noLocal() || refusals > 0 || linkScans || spec.filter() != null || spec.browseOnly();
+        return spec.noLocal() || refusals > 0 || scans || spec.filter() != null || spec.browseOnly();
     }
 
-    /** Returns the {@link MessageFilter#cost} of {@link #matches}. */
+    /** Returns the {@link MessageFilter#cost} of the selectors. */
     public long filterCost(QueueEntry entry) {
-        return entry.queue.options().deferredCost(entry.message)
-                + (spec.filter() == null ? 0 : spec.filter().cost(entry.message));
+        return queueSelectorCost(entry) + (spec.filter() == null ? 0 : spec.filter().cost(entry.message));
     }
 
-    /** Applies no-local, selectors and undeliverable-here marks. A selector over the work limit does not match. */
+    /** Returns 0 also for a message that passes the queue's selector unevaluated, rather than being lost. */
+    private static long queueSelectorCost(QueueEntry entry) {
+        QueueOptions options = entry.queue.options();
+        long cost = options.deferredCost(entry.message);
+        return cost > MessageFilter.MAX_COST && !options.deadLetters(DeadLetterEvent.Reason.REJECTED) ? 0 : cost;
+    }
+
+    /** Returns the work of {@link #matches}, including the constraint, which has no work limit. */
+    public long matchCost(QueueEntry entry) {
+        return filterCost(entry) + (constraint == null ? 0 : constraint.cost(entry.message));
+    }
+
+    /** Applies the constraint, and reports the first message that it excludes. */
+    public boolean canReceive(QueueEntry entry) {
+        if (constraint == null || constraint.cost(entry.message) == 0) {
+            return true;
+        }
+        QueueEntry preview = entry.copy();
+        preview.assignTo(this);
+        boolean allowed = constraint.allows(preview);
+        if (!allowed && !skipReported) {
+            skipReported = true;
+            entry.queue.onSkipped(client, constraint);
+        }
+        return allowed;
+    }
+
+    /** Applies every condition on what it receives. A selector over the work limit does not match. */
     public boolean matches(QueueEntry entry) {
         Message message = entry.message;
         QueueOptions options = entry.queue.options();
         return (!spec.noLocal() || message.publisher() != client)
                 && filterCost(entry) <= MessageFilter.MAX_COST
                 && (spec.filter() == null || spec.filter().matches(message))
-                && (options.deferredCost(message) == 0 || options.filter().matches(message))
+                && (queueSelectorCost(entry) == 0 || options.filter().matches(message))
                 && !entry.isRefusedBy(this)
+                && canReceive(entry)
                 && (linkRule == null || linkRule.test(entry));
     }
 

@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.entry;
 
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
+import io.sluicemq.api.DeliveryConstraint;
 import io.sluicemq.api.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.queue.options.QueueOptions;
@@ -24,6 +25,9 @@ public interface QueueEntryOwner {
 
     /** Called on the queue's loop when a get or an ended consumer no longer references an unacknowledged message. */
     void onMessageReleased();
+
+    /** Called on the queue's loop when a consumer of this connection first skips a message that it cannot receive. */
+    void onSkipped(Object client, DeliveryConstraint constraint);
 
     /** Called on the queue's loop to read a paged-out unacknowledged message; see {@link Delivery#reloadMessage}. */
     void readUnacked(QueueEntry entry, Loop caller, Consumer<Message> callback);

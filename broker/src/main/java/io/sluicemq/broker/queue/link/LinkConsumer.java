@@ -123,7 +123,7 @@ public final class LinkConsumer {
     private void onDispatched(QueueEntry entry) {
         long bytes = (long) entry.message.headerBytes() + entry.message.bodyBytes();
         if (links.queue.options().filter() instanceof LinkQueueFilter filter && !filter.matches(entry.message)) {
-            withhold(entry, () -> entry.settle(Outcome.ACCEPTED));
+            withhold(entry, () -> entry.settle(Outcome.FILTERED));
             return;
         }
         if (bytes > spec.maxMessageBytes()) {
@@ -229,9 +229,9 @@ public final class LinkConsumer {
         QueueEntry entry = delivery.entry;
         entry.redelivered |= outcome == Outcome.REQUEUED;
         return switch (outcome) {
-            case ACCEPTED -> Outcome.ACCEPTED;
+            case ACCEPTED, FILTERED -> outcome;
             case RELEASED, RETURNED, REQUEUED -> Outcome.RELEASED;
-            case REJECTED, UNDELIVERABLE -> refused(entry, delivery.deaths);
+            case REJECTED -> refused(entry, delivery.deaths);
             case RELEASED_ELSEWHERE, RETURNED_ELSEWHERE, REQUEUED_ELSEWHERE -> skip(entry);
         };
     }

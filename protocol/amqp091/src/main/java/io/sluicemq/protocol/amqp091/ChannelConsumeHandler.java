@@ -5,6 +5,7 @@ import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.DeliveryConstraint;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.connection.OutputFlushListener;
 import io.sluicemq.base.LogEvent;
@@ -226,6 +227,9 @@ final class ChannelConsumeHandler {
     }
 
     private void end(ChannelConsumer consumer) {
+        if (channel.isOpen()) {
+            limiter.sendPresettled(consumer);
+        }
         consumer.end();
         consumers.remove(consumer.tag().value(), consumer);
         limiter.removeConsumer(consumer, connection);
@@ -367,7 +371,7 @@ final class ChannelConsumeHandler {
         Message message = delivery.message();
         ConvertedMessageContent converted = converted(delivery);
         byte[] header = converted == null ? DeliveryHeaderEncoder.of(delivery) : converted.header();
-        if (rejectIfOversized(header, delivery)) {
+        if (releaseIfOversized(header, delivery)) {
             // Nothing was written, but a flush must still be scheduled to release the consumer's window.
             connection.out();
             return;
@@ -410,8 +414,12 @@ final class ChannelConsumeHandler {
         }
     }
 
-    /** A header frame cannot be split, so a message whose header exceeds frame-max is undeliverable. */
-    private boolean rejectIfOversized(byte[] header, Delivery delivery) {
+    DeliveryConstraint constraint() {
+        return new FrameMaxConstraint(connection.frameMax(), connection.peer().qpidJms());
+    }
+
+    /** Queues apply the {@link #constraint}, but direct replies have no queue, and a reload can add a header. */
+    private boolean releaseIfOversized(byte[] header, Delivery delivery) {
         int length = ContentFrameWriter.headerFrameLength(header);
         if (length <= connection.frameMax()) {
             return false;
@@ -422,7 +430,7 @@ final class ChannelConsumeHandler {
                 length,
                 connection.frameMax());
         if (!delivery.settled()) {
-            connection.settleLater(delivery, Outcome.UNDELIVERABLE);
+            connection.settleLater(delivery, Outcome.RELEASED_ELSEWHERE);
         }
         return true;
     }
@@ -433,6 +441,7 @@ final class ChannelConsumeHandler {
                 .get(
                         queue,
                         method.noAck(),
+                        constraint(),
                         channel.<Delivery>request(MethodId.BASIC_GET, this::onGetResult).onLateResult(delivery -> {
                             if (delivery != null && !delivery.settled()) {
                                 delivery.settle(Outcome.RELEASED);
@@ -447,7 +456,7 @@ final class ChannelConsumeHandler {
         }
         ConvertedMessageContent converted = converted(delivery);
         byte[] header = converted == null ? DeliveryHeaderEncoder.of(delivery) : converted.header();
-        if (rejectIfOversized(header, delivery)) {
+        if (releaseIfOversized(header, delivery)) {
             FrameEncoder.basicGetEmpty(connection.out(), channel.number());
             return;
         }
@@ -518,7 +527,7 @@ final class ChannelConsumeHandler {
             case ACCEPTED -> accept;
             case REJECTED -> reject;
             case REQUEUED -> requeue;
-            case RELEASED, RETURNED, UNDELIVERABLE, REQUEUED_ELSEWHERE, RELEASED_ELSEWHERE, RETURNED_ELSEWHERE ->
+            case RELEASED, RETURNED, FILTERED, REQUEUED_ELSEWHERE, RELEASED_ELSEWHERE, RETURNED_ELSEWHERE ->
                 throw new IllegalArgumentException("outcome is not available in AMQP 0-9-1: " + outcome);
         };
     }

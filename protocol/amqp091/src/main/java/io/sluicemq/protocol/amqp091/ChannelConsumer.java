@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp091;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
+import io.sluicemq.api.DeliveryConstraint;
 import io.sluicemq.api.connection.OutputFlushListener;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
@@ -101,6 +102,11 @@ final class ChannelConsumer implements ConsumerTarget, OutputFlushListener {
     @Override
     public void deliver(Delivery delivery) {
         consumeHandler.deliver(this, delivery);
+    }
+
+    @Override
+    public DeliveryConstraint constraint() {
+        return consumeHandler.constraint();
     }
 
     @Override

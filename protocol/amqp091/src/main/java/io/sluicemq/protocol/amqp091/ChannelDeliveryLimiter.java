@@ -7,6 +7,7 @@ import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.Iterator;
+import java.util.List;
 
 /**
  * Limits a channel's deliveries by the shared prefetch limit (global basic.qos, with RabbitMQ's semantics) and by the
@@ -199,6 +200,16 @@ final class ChannelDeliveryLimiter {
     }
 
     // ---- closing
+
+    /**
+     * Sends a cancelled consumer's auto-acknowledged deliveries, which have left their queue and would otherwise be
+     * lost. The consumer's window bounds their size. Call before {@link #removeConsumer}.
+     */
+    void sendPresettled(ChannelConsumer consumer) {
+        List<PendingDelivery> own = pendingSettled.stream().filter(each -> each.consumer == consumer).toList();
+        pendingSettled.removeIf(each -> each.consumer == consumer);
+        own.forEach(each -> send(consumer, each.delivery));
+    }
 
     /** Returns the consumer's pending deliveries to their queue and redistributes its credit. */
     void removeConsumer(ChannelConsumer consumer, Amqp091Connection connection) {

@@ -342,7 +342,7 @@ class ChannelConsumeHandlerTest {
 
     /** An oversized header affects only its own message. */
     @Test
-    void shouldTreatAnOversizedHeaderAsUndeliverable() {
+    void shouldReleaseADeliveryWithAnOversizedHeader() {
         peer = new Amqp091TestPeer(loop, broker, new Amqp091TestPeer.PlainAuthenticator(), Amqp091TestPeer.OPTIONS);
         peer.handshake(NONE, 0, 4096, 0);
         peer.openChannel(1);
@@ -350,7 +350,7 @@ class ChannelConsumeHandlerTest {
         RecordingDelivery tooLarge = consumer.deliver(StubBrokerSession.message("x", header(4096)));
         RecordingDelivery fits = consumer.deliver(StubBrokerSession.message("y", header(4000)));
         loop.runAll();
-        assertThat(tooLarge.outcome).isEqualTo(Outcome.UNDELIVERABLE);
+        assertThat(tooLarge.outcome).isEqualTo(Outcome.RELEASED_ELSEWHERE);
         assertThat(peer.delivery(1)).isEqualTo("c:1:y");
         peer.send(RawFrames.ack(1, 1, false));
         assertThat(fits.outcome).isEqualTo(Outcome.ACCEPTED);
@@ -360,7 +360,7 @@ class ChannelConsumeHandlerTest {
                 new RecordingDelivery(StubBrokerSession.message("x", header(4096)), false, broker.settled);
         broker.complete(got);
         loop.runAll();
-        assertThat(got.outcome).isEqualTo(Outcome.UNDELIVERABLE);
+        assertThat(got.outcome).isEqualTo(Outcome.RELEASED_ELSEWHERE);
         peer.expect(1, MethodId.BASIC_GET_EMPTY);
     }
 

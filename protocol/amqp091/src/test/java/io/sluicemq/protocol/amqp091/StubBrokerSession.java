@@ -12,6 +12,7 @@ import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
+import io.sluicemq.api.DeliveryConstraint;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
 import io.sluicemq.api.ProducerCredits;
@@ -548,7 +549,7 @@ final class StubBrokerSession implements Broker, BrokerSession {
     }
 
     @Override
-    public void get(String queue, boolean wantsSettled, Callback<Delivery> reply) {
+    public void get(String queue, boolean wantsSettled, DeliveryConstraint constraint, Callback<Delivery> reply) {
         enqueue(new Get(queue, wantsSettled), reply);
     }
 

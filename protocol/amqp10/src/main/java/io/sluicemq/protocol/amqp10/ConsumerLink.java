@@ -6,11 +6,12 @@ import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.DeliveryConstraint;
 import io.sluicemq.api.connection.OutputFlushListener;
-import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
+import io.sluicemq.protocol.amqp10.message.MessageSizeConstraint;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
 import io.sluicemq.protocol.amqp10.terminus.LinkRetention;
@@ -498,9 +499,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
             if (current.isInProgress()) {
                 slice += sendFrame();
             } else if (resuming.isEmpty()) {
-                if (maxMessageBytes != 0 && isTooLarge(pending.peek())) {
-                    skipOversized(pending.poll());
-                } else if (tryBegin(pending.peek())) {
+                if (tryBegin(pending.peek())) {
                     slice += sendFrame();
                 } else {
                     return false;
@@ -528,28 +527,9 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
         session().frameSent();
     }
 
-    boolean isTooLarge(Delivery delivery) {
-        return Long.compareUnsigned(current.lengthOf(delivery), maxMessageBytes) > 0;
-    }
-
-    /** Leaves a message that exceeds the receiver's max-message-size (§2.7.3) to other consumers. */
-    private void skipOversized(Delivery delivery) {
-        connection().log().log(LogEvent.MESSAGE_TOO_LARGE,
-                "Skipped a message in queue '{}': it exceeds max-message-size {} of link '{}'", delivery.queue(),
-                Long.toUnsignedString(maxMessageBytes), name());
-        returned++;
-        int bytes = delivery.windowBytes();
-        if (!delivery.settled()) {
-            connection().settleLater(delivery, Outcome.RELEASED_ELSEWHERE);
-        }
-        if (consumer != null) {
-            updateLimit();
-            consumer.written(bytes);
-            if (draining) {
-                // The drain must include any message dispatched in place of this one.
-                drain();
-            }
-        }
+    @Override
+    public DeliveryConstraint constraint() {
+        return maxMessageBytes > 0 ? new MessageSizeConstraint(maxMessageBytes) : null;
     }
 
     /** Sends a frame of the first delivery; returns its size in bytes. */

@@ -62,15 +62,6 @@ final class DeliveryFrameWriter {
     }
 
     /** Returns the encoded message size in bytes. Must not be called while a delivery is in progress. */
-    long lengthOf(Delivery delivery) {
-        long length = message.prepare(delivery, nowMillis()).length();
-        message.clear();
-        return length;
-    }
-
-    private long nowMillis() {
-        return link.connection().loop().currentTimeMillis();
-    }
 
     void begin(Delivery delivery, int deliveryId, long deliveryTag, boolean resumes, boolean sentSettled) {
         link.encode(delivery, message);

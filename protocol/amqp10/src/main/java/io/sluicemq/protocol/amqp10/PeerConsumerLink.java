@@ -120,12 +120,6 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
         handler.onUnsent(delivery);
     }
 
-    /** The queue applies the peer's size limit before it dispatches. */
-    @Override
-    boolean isTooLarge(Delivery delivery) {
-        return false;
-    }
-
     @Override
     boolean presettles(Delivery delivery) {
         return handler.presettles(delivery);

@@ -519,10 +519,13 @@ class LinkCreditTest {
     }
 
     /** §2.7.3, max-message-size: oversized messages remain available to other consumers. */
-    @Test
-    void shouldRespectReceiversMaxMessageSize() {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldRespectReceiversMaxMessageSize(boolean presettled) {
         publish(lab, "q", "a", "x".repeat(1_000), "b", "y".repeat(1_000), "c");
-        peer.send(Amqp10TestPeer.receiver(0, "small", "q").setMaxMessageSize(UnsignedLong.valueOf(500)));
+        peer.send(Amqp10TestPeer.receiver(0, "small", "q")
+                .setSenderSettleMode(presettled ? SenderSettleMode.SETTLED : SenderSettleMode.UNSETTLED)
+                .setMaxMessageSize(UnsignedLong.valueOf(500)));
         peer.expect(Attach.class);
         peer.send(drain(0, 0, 3));
         assertThat(peer.receive(0, 0)).isEqualTo("a");
@@ -597,7 +600,6 @@ class LinkCreditTest {
         assertThat(far.receive(0, 0)).isEqualTo("a");
     }
 
-    /** The oversized message may be skipped after the queue has completed the drain. */
     @ParameterizedTest
     @ValueSource(ints = {0, 1})
     void shouldDrainPastOversizedMessage(int loop) {

@@ -18,8 +18,12 @@ import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Regression tests for framing and negotiated limits. */
 @ExtendWith(InteropExtension.class)
@@ -97,6 +101,28 @@ class FramingRegressionTest {
             raw.send(1, new AMQP.Exchange.Declare.Builder().exchange("amq.direct").passive(true).build());
             raw.expect(1, AMQP.Exchange.DeclareOk.class);
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    @DisabledOnRabbitMq("sends header frames above the agreed size")
+    void shouldKeepAMessageThatExceedsTheConsumersFrameMax(boolean autoAck, InteropFixture lab) throws Exception {
+        String queue = lab.queue();
+        lab.send(queue, new BasicProperties.Builder().headers(table("h", "x".repeat(10_000))).build(), "large");
+        lab.send(queue, "first");
+        Channel small = lab.connect(factory -> factory.setRequestedFrameMax(8192)).createChannel();
+
+        assertThat(small.basicGet(queue, autoAck).getBody()).asString().isEqualTo("first");
+        assertThat(small.basicGet(queue, autoAck)).isNull();
+        CompletableFuture<byte[]> consumed = new CompletableFuture<>();
+        small.basicConsume(queue, autoAck, (tag, delivery) -> consumed.complete(delivery.getBody()), tag -> {});
+        lab.send(queue, "second");
+        assertThat(consumed.get(30, TimeUnit.SECONDS)).asString().isEqualTo("second");
+
+        assertThat(lab.take(queue)).singleElement().satisfies(kept -> {
+            assertThat(kept.getBody()).asString().isEqualTo("large");
+            assertThat(kept.getEnvelope().isRedeliver()).isFalse();
+        });
     }
 
     private static String bodyOfNextDelivery(RawAmqp091Client raw) throws Exception {

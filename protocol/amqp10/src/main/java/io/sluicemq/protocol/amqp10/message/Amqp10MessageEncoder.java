@@ -22,7 +22,7 @@ import java.util.function.BiConsumer;
 public final class Amqp10MessageEncoder implements ChunkedOutput {
 
     /** An upper bound for the size of the header section. */
-    private static final int HEADER_BYTES = 32;
+    static final int HEADER_BYTES = 32;
 
     private static final long MAX_TTL = 0xFFFF_FFFFL;
     private static final byte[] NO_BYTES = {};

@@ -1,0 +1,43 @@
+package io.sluicemq.broker.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.RemovalReason;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.QueueStatistics;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+class RemovalReasonTest {
+
+    @Test
+    void shouldCountRecoveredAndNewMessagesUnderTheReasonForWhichTheyLeft() {
+        JournaledTestBroker first = JournaledTestBroker.open(new JournaledTestBroker.Setup(1));
+        TestClient producer = first.connect(0);
+        producer.declaresDurable("q", Map.of("x-max-length", 7, "x-delivery-limit", 0));
+        IntStream.range(0, 7).forEach(i -> producer.publishes(TestBroker.persistent("", "q", "old")));
+        JournaledTestBroker broker = first.stopAndReopen();
+        TestClient client = broker.connect(0);
+        Queue queue = broker.queue("q");
+
+        client.publishes(TestBroker.persistent("", "q", "overflow"));
+        client.settles(client.gets("q"), Delivery.Outcome.ACCEPTED);
+        client.settles(client.gets("q"), Delivery.Outcome.REJECTED);
+        client.settles(client.gets("q"), Delivery.Outcome.REQUEUED);
+        client.<Delivery>asks(reply -> client.client.get("q", true, reply));
+        client.does(queue::purge);
+        client.publishes(TestBroker.persistent("", "q", "last"));
+        client.does(queue::remove);
+
+        QueueStatistics statistics =
+                client.<QueueStatistics>asks(reply -> reply.onSuccess(queue.statistics())).result();
+        assertThat(statistics.enqueuedMessages()).isEqualTo(9);
+        assertThat(statistics.removedMessages()).isEqualTo(Map.of(
+                RemovalReason.LENGTH_LIMIT, 1L, RemovalReason.ACKNOWLEDGED, 1L, RemovalReason.REJECTED, 1L,
+                RemovalReason.DELIVERY_LIMIT, 1L, RemovalReason.AUTO_ACKNOWLEDGED, 1L, RemovalReason.PURGED, 3L,
+                RemovalReason.QUEUE_DELETED, 1L));
+    }
+}

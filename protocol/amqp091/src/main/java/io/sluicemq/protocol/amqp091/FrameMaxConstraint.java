@@ -1,0 +1,46 @@
+package io.sluicemq.protocol.amqp091;
+
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.DeliveryConstraint;
+import io.sluicemq.api.Message;
+
+/**
+ * A content header cannot be split (§4.2.6), so a message's properties must fit the consumer's frame-max.
+ *
+ * @param absoluteExpiry see {@link ConvertedMessageContent#of}
+ */
+record FrameMaxConstraint(int frameMax, boolean absoluteExpiry) implements DeliveryConstraint {
+
+    /** An upper bound for the framing and the delivery count header. */
+    private static final int ADDED_BYTES = 256;
+
+    /** An upper bound for the growth of each header byte in a conversion. */
+    private static final int CONVERSION_FACTOR = 32;
+
+    /** An upper bound for the rest of the growth, mostly the zero-width array elements that AMQP 1.0 allows. */
+    private static final int CONVERSION_BYTES = 72 * 1024;
+
+    @Override
+    public long cost(Message message) {
+        boolean converts = message.format() != Amqp091MessageFormat.INSTANCE;
+        long header = message.headerBytes();
+        long bound = converts ? header * CONVERSION_FACTOR + CONVERSION_BYTES : header + ADDED_BYTES;
+        if (bound <= frameMax && message.deaths().isEmpty()) {
+            return 0;
+        }
+        return converts ? message.sizeBytes() : bound;
+    }
+
+    @Override
+    public boolean allows(Delivery delivery) {
+        byte[] header = delivery.message().format() == Amqp091MessageFormat.INSTANCE
+                ? DeliveryHeaderEncoder.of(delivery)
+                : ConvertedMessageContent.of(delivery, absoluteExpiry).header();
+        return ContentFrameWriter.headerFrameLength(header) <= frameMax;
+    }
+
+    @Override
+    public String description() {
+        return "frame-max " + frameMax;
+    }
+}

@@ -1,0 +1,29 @@
+package io.sluicemq.protocol.amqp10.message;
+
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.DeliveryConstraint;
+import io.sluicemq.api.Message;
+
+/** A receiver's max-message-size (§2.7.3), which applies to the message as it is encoded for that receiver. */
+public record MessageSizeConstraint(long maxBytes) implements DeliveryConstraint {
+
+    @Override
+    public long cost(Message message) {
+        if (message.format() != Amqp10MessageFormat.INSTANCE) {
+            return message.sizeBytes();
+        }
+        long header = (long) Amqp10MessageEncoder.HEADER_BYTES + message.headerBytes();
+        return header + message.bodyBytes() <= maxBytes && message.deaths().isEmpty() ? 0 : header;
+    }
+
+    @Override
+    public boolean allows(Delivery delivery) {
+        // At the expiry time the ttl field is never omitted, so no other time gives a longer encoding.
+        return new Amqp10MessageEncoder().prepare(delivery, delivery.expiresAtMillis()).length() <= maxBytes;
+    }
+
+    @Override
+    public String description() {
+        return "max-message-size " + maxBytes;
+    }
+}
