@@ -224,6 +224,8 @@ class BrokerCommandsIT {
                     .contains("blocked for").contains("by max-size-messages 2").contains("message-count 2 of 1");
             JsonNode json = shell.runOk("describe", "queue", "narrow", "-o", "json").json();
             assertThat(json.path("queue").path("messages_unacknowledged").asInt()).isOne();
+            assertThat(described.out()).containsPattern("Enqueued: +2").containsPattern("Removed: +-");
+            assertThat(json.path("queue").path("removed_messages").isObject()).isTrue();
             JsonNode holder = json.path("address").get(0).path("queues").get(0);
             assertThat(holder.path("slow_consumer_rule").path("message_count").asInt()).isOne();
             assertThat(holder.path("slow_consumer_rule").path("message_age_ms").isNull()).isTrue();

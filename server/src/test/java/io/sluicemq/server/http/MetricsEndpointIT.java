@@ -77,6 +77,7 @@ class MetricsEndpointIT {
             assertThat(scrape.value("sluicemq_messages_delivered_total")).isEqualTo(7);
             assertThat(scrape.value("sluicemq_messages_redelivered_total")).isEqualTo(1);
             assertThat(scrape.value("sluicemq_messages_acknowledged_total")).isEqualTo(4);
+            assertThat(scrape.value("sluicemq_messages_removed_total", "reason=\"rejected\"")).isEqualTo(1);
             assertThat(scrape.value("sluicemq_messages", "state=\"ready\"")).isEqualTo(194);
             assertThat(scrape.value("sluicemq_messages", "state=\"unsettled\"")).isEqualTo(1);
             assertThat(scrape.value("sluicemq_confirms_total", "result=\"confirmed\"")).isEqualTo(200);

@@ -63,9 +63,6 @@ final class AccountInvariantChecker {
                 idle && !broker.workers.isReady() && !view.waitsForJournal() && !deadLettersWaitForJournal();
         for (Queue queue : view.queues()) {
             checkLimit(queue.account(), quiescent);
-            if (idle) {
-                checkRemovals(queue);
-            }
             statistics.pagedOut(queue.unsettledBytes() > queue.unsettledResidentBytes(),
                     queue.deadLetterBacklog() > 0);
         }
@@ -80,14 +77,13 @@ final class AccountInvariantChecker {
         if (quiescent) {
             limits.settled();
             compare();
+            view.queues().forEach(this::checkRemovals);
         }
     }
 
     /** No message leaves a queue without a reason, and none is counted twice. */
     private void checkRemovals(Queue queue) {
-        List<QueueStatistics> sample = new ArrayList<>(1);
-        broker.loops.get(queue.loop().index()).run(() -> sample.add(queue.statistics()));
-        QueueStatistics now = sample.getFirst();
+        QueueStatistics now = broker.loops.get(queue.loop().index()).call(queue::statistics);
         long held = (long) now.readyMessages() + now.delayedMessages() + now.unsettledMessages();
         long removed = now.removedMessages().values().stream().mapToLong(Long::longValue).sum();
         InvariantViolationError.unless(now.enqueuedMessages() == held + removed,

@@ -2,7 +2,6 @@ package io.sluicemq.broker.queue.dispatch;
 
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.OutputHold;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
@@ -20,9 +19,7 @@ import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.DequeueHandler;
 import io.sluicemq.broker.queue.pending.PendingMessages;
 import io.sluicemq.broker.queue.pending.RateMeter;
-import java.util.ArrayDeque;
 import java.util.List;
-import java.util.function.Consumer;
 
 /**
  * Dispatches a queue's ready messages to consumers, browsers and gets, and completes drain requests. Dispatch stops
@@ -33,8 +30,6 @@ import java.util.function.Consumer;
  */
 @LoopOwned
 public final class Dispatcher {
-
-    private record PendingGet(QueueConsumer receiver, Runnable ifEmpty) {}
 
     private final QueueContext queue;
     private final ReadyMessages ready;
@@ -49,7 +44,7 @@ public final class Dispatcher {
     private final UnackedMessages unacked;
     private final JournaledMessages journaled;
     private final PagedEntryMapper mapper;
-    private final ArrayDeque<PendingGet> gets = new ArrayDeque<>(0);
+    private final PendingGets gets;
     private final ConsumerDrainTracker drains = new ConsumerDrainTracker(this);
     private final ConsumerMemoryTracker consumerMemory;
     /** Null if the queue has no selector. */
@@ -80,6 +75,7 @@ public final class Dispatcher {
         this.unacked = unacked;
         this.journaled = journaled;
         this.mapper = mapper;
+        this.gets = new PendingGets(queue, ready, pending, dequeue, this);
         this.consumerMemory = new ConsumerMemoryTracker(queue, consumers, this::dispatch);
         this.selector = queue.options().filter() == null
                 ? null
@@ -110,7 +106,7 @@ public final class Dispatcher {
             do {
                 dispatchAgain = false;
                 while (dispatchOne()) {}
-                if (!gets.isEmpty() && gets.peek().receiver.scans) {
+                if (gets.isScanning()) {
                     serveGets();
                 }
             } while (dispatchAgain || scanner.read());
@@ -187,7 +183,7 @@ public final class Dispatcher {
         return selector != null && selector.isWaiting();
     }
 
-    private QueueEntry nextUnexpired() {
+    QueueEntry nextUnexpired() {
         QueueEntry entry = head();
         if (pending.hasExpiring()) {
             long now = loop.currentTimeMillis();
@@ -199,7 +195,7 @@ public final class Dispatcher {
         return entry;
     }
 
-    private QueueEntry nextFor(QueueConsumer consumer) {
+    QueueEntry nextFor(QueueConsumer consumer) {
         QueueEntry entry = scanner.next(consumer);
         if (pending.hasExpiring()) {
             long now = loop.currentTimeMillis();
@@ -267,7 +263,7 @@ public final class Dispatcher {
     }
 
     /** Assigns an entry that is not among the ready messages to a consumer. */
-    private void assign(QueueEntry entry, QueueConsumer consumer) {
+    void assign(QueueEntry entry, QueueConsumer consumer) {
         entry.assignTo(consumer);
         consumer.onDelivered(entry.windowBytes());
         consumerMemory.onDelivered(consumer, entry.message, pager != null);
@@ -353,12 +349,8 @@ public final class Dispatcher {
     }
 
     boolean canTake(QueueConsumer consumer) {
-        return (isNextGet(consumer) || consumer.canTake() && consumers.isEligible(consumer))
+        return (gets.isNext(consumer) || consumer.canTake() && consumers.isEligible(consumer))
                 && !dequeue.isDeadLetterBacklogFull();
-    }
-
-    private boolean isNextGet(QueueConsumer consumer) {
-        return !gets.isEmpty() && gets.peek().receiver == consumer;
     }
 
     void offer(QueueConsumer consumer) {
@@ -385,9 +377,8 @@ public final class Dispatcher {
 
     /** Delivers an entry that was extracted from the paged index. */
     public void deliverPaged(QueueEntry entry, QueueConsumer consumer) {
-        if (isNextGet(consumer)) {
-            completeGet(entry, pending::onRemoved);
-            loop.execute(this::serveGets);
+        if (gets.isNext(consumer)) {
+            gets.completePaged(entry);
             return;
         }
         pending.onRemoved(entry);
@@ -499,55 +490,12 @@ public final class Dispatcher {
 
     /** Delivers the first ready message or runs {@code ifEmpty}; asynchronously if a page-in is needed. */
     public void get(QueueConsumer receiver, Runnable ifEmpty) {
-        gets.add(new PendingGet(receiver, ifEmpty));
+        gets.add(receiver, ifEmpty);
         serveGets();
     }
 
     /** Completes the pending gets whose result is known. */
     public void serveGets() {
-        while (!gets.isEmpty()) {
-            boolean removed = queue.isRemoved();
-            if (!removed && dequeue.isDeadLetterBacklogFull()) {
-                return; // resumed when the dead-letter backlog shrinks
-            }
-            QueueConsumer receiver = gets.peek().receiver;
-            QueueEntry entry = null;
-            if (!removed && ready.size() > 0) {
-                if (receiver.isScanPending()) {
-                    return;
-                }
-                entry = receiver.scans ? nextFor(receiver) : nextUnexpired();
-            }
-            if (!isNextGet(receiver)) {
-                continue; // expiry re-entered this method
-            }
-            if (entry != null && !receiver.scans && !receiver.canReceive(entry)) {
-                receiver.scans = true;
-            } else if (entry != null) {
-                completeGet(entry, pending::remove);
-            } else if (removed || ready.size() == 0 || receiver.scans && !receiver.isScanPending()) {
-                gets.poll().ifEmpty.run();
-            } else if (receiver.scans) {
-                dispatch(); // starts the scan's read
-                return;
-            } else {
-                readAhead();
-                return;
-            }
-        }
-    }
-
-    private void completeGet(QueueEntry entry, Consumer<QueueEntry> removeFromReady) {
-        QueueConsumer receiver = gets.poll().receiver;
-        OutputHold hold = queue.memory().holdOutput(null, entry.message, !receiver.isPresettled());
-        removeFromReady.accept(entry);
-        assign(entry, receiver);
-        entry.remaining = ready.size();
-        entry.deliver(loop);
-        if (hold != OutputHold.NONE) {
-            // By then the protocol has its own hold.
-            Loop client = receiver.clientLoop();
-            loop.send(client, () -> client.send(loop, hold::release));
-        }
+        gets.serve();
     }
 }

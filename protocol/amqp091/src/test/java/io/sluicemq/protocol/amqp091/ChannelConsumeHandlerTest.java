@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
@@ -364,6 +365,18 @@ class ChannelConsumeHandlerTest {
         peer.expect(1, MethodId.BASIC_GET_EMPTY);
     }
 
+    @Test
+    void shouldCountTheDeadLetterHistoryAgainstFrameMax() {
+        FrameMaxConstraint constraint = new FrameMaxConstraint(4096, false);
+        Message original = StubBrokerSession.message("x", header(3500));
+        Message dead = original.deadLettered("", "q", List.of(), List.of(
+                new DeadLetterEvent("q".repeat(200), DeadLetterEvent.Reason.EXPIRED, 1, 0, "", List.of("k"), null)));
+
+        assertThat(constraint.cost(original)).isZero();
+        assertThat(constraint.cost(dead)).isPositive();
+        assertThat(constraint.allows(new RecordingDelivery(dead, true, broker.settled))).isFalse();
+    }
+
     private static byte[] header(int size) {
         return BasicProperties.EMPTY.edit().setHeader("h", "x".repeat(size - 30)).build().bytes();
     }
@@ -390,6 +403,18 @@ class ChannelConsumeHandlerTest {
         first.deliver("xx");
         loop.run(peer.session::flushed);
         assertThat(first.written).containsExactly(2L * size, (long) size);
+    }
+
+    @Test
+    void shouldSendAutoAcknowledgedDeliveriesOfACancelledConsumer() {
+        StubBrokerSession.FakeConsumer consumer = consume("c", false, true);
+        peer.wire.writable = false;
+        consumer.deliver("x");
+        peer.expectNothing();
+        loop.run(() -> consumer.sink.onCancelled("deleted"));
+        peer.wire.writable = true;
+        loop.run(peer.session::writabilityChanged);
+        assertThat(peer.delivery(1)).isEqualTo("c:1:x");
     }
 
     @Test

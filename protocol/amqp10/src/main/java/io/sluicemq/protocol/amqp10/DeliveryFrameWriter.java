@@ -61,8 +61,6 @@ final class DeliveryFrameWriter {
         return sentBytes;
     }
 
-    /** Returns the encoded message size in bytes. Must not be called while a delivery is in progress. */
-
     void begin(Delivery delivery, int deliveryId, long deliveryTag, boolean resumes, boolean sentSettled) {
         link.encode(delivery, message);
         hold = link.connection().client().holdOutput(message.largestArray());

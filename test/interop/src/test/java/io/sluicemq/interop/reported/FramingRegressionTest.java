@@ -16,10 +16,13 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import jakarta.jms.JMSContext;
+import jakarta.jms.JMSProducer;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -123,6 +126,25 @@ class FramingRegressionTest {
             assertThat(kept.getBody()).asString().isEqualTo("large");
             assertThat(kept.getEnvelope().isRedeliver()).isFalse();
         });
+    }
+
+    @Test
+    @DisabledOnRabbitMq("sends header frames above the agreed size")
+    void shouldKeepAMessageThatExceedsFrameMaxOnlyAfterConversion(InteropFixture lab) throws Exception {
+        String queue = lab.queue();
+        String uri = "amqp://" + lab.broker().host() + ":" + lab.broker().port();
+        try (JMSContext jms = new JmsConnectionFactory("guest", "guest", uri).createContext()) {
+            JMSProducer producer = jms.createProducer();
+            for (int i = 0; i < 700; i++) {
+                producer.setProperty("p" + i, 1L); // 8 bytes in AMQP 1.0, 14 in AMQP 0-9-1
+            }
+            producer.send(jms.createQueue(queue), "large");
+            jms.createProducer().send(jms.createQueue(queue), "small");
+        }
+        Channel small = lab.connect(factory -> factory.setRequestedFrameMax(8192)).createChannel();
+
+        assertThat(small.basicGet(queue, true).getBody()).asString().isEqualTo("small");
+        assertThat(lab.drain(queue)).containsExactly("large");
     }
 
     private static String bodyOfNextDelivery(RawAmqp091Client raw) throws Exception {

@@ -1,0 +1,112 @@
+package io.sluicemq.broker.queue.dispatch;
+
+import io.sluicemq.api.OutputHold;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.pending.DequeueHandler;
+import io.sluicemq.broker.queue.pending.PendingMessages;
+import java.util.ArrayDeque;
+import java.util.function.Consumer;
+
+/**
+ * A queue's get requests, which are served in order. A get that cannot receive the first message scans for a later one,
+ * like a filtering consumer.
+ */
+@LoopOwned
+final class PendingGets {
+
+    private record PendingGet(QueueConsumer receiver, Runnable ifEmpty) {}
+
+    private final QueueContext queue;
+    private final ReadyMessages ready;
+    private final PendingMessages pending;
+    private final DequeueHandler dequeue;
+    private final Dispatcher dispatcher;
+    private final Loop loop;
+    private final ArrayDeque<PendingGet> gets = new ArrayDeque<>(0);
+
+    PendingGets(
+            QueueContext queue, ReadyMessages ready, PendingMessages pending, DequeueHandler dequeue,
+            Dispatcher dispatcher) {
+        this.queue = queue;
+        this.ready = ready;
+        this.pending = pending;
+        this.dequeue = dequeue;
+        this.dispatcher = dispatcher;
+        this.loop = queue.loop();
+    }
+
+    void add(QueueConsumer receiver, Runnable ifEmpty) {
+        gets.add(new PendingGet(receiver, ifEmpty));
+    }
+
+    boolean isEmpty() {
+        return gets.isEmpty();
+    }
+
+    boolean isScanning() {
+        return !gets.isEmpty() && gets.peek().receiver.scans;
+    }
+
+    boolean isNext(QueueConsumer consumer) {
+        return !gets.isEmpty() && gets.peek().receiver == consumer;
+    }
+
+    /** Completes the next get with an entry that its scan extracted from the paged index. */
+    void completePaged(QueueEntry entry) {
+        complete(entry, pending::onRemoved);
+        loop.execute(this::serve); // the scanner is still offering its batch
+    }
+
+    /** Completes the pending gets whose result is known. */
+    void serve() {
+        while (!gets.isEmpty()) {
+            boolean removed = queue.isRemoved();
+            if (!removed && dequeue.isDeadLetterBacklogFull()) {
+                return; // resumed when the dead-letter backlog shrinks
+            }
+            QueueConsumer receiver = gets.peek().receiver;
+            QueueEntry entry = null;
+            if (!removed && ready.size() > 0) {
+                if (receiver.isScanPending()) {
+                    return;
+                }
+                entry = receiver.scans ? dispatcher.nextFor(receiver) : dispatcher.nextUnexpired();
+            }
+            if (!isNext(receiver)) {
+                continue; // expiry re-entered this method
+            }
+            if (entry != null && !receiver.scans && !receiver.canReceive(entry)) {
+                receiver.scans = true;
+            } else if (entry != null) {
+                complete(entry, pending::remove);
+            } else if (removed || ready.size() == 0 || receiver.scans && !receiver.isScanPending()) {
+                gets.poll().ifEmpty.run();
+            } else if (receiver.scans) {
+                dispatcher.dispatch(); // starts the scan's read
+                return;
+            } else {
+                dispatcher.readAhead();
+                return;
+            }
+        }
+    }
+
+    private void complete(QueueEntry entry, Consumer<QueueEntry> removeFromReady) {
+        QueueConsumer receiver = gets.poll().receiver;
+        OutputHold hold = queue.memory().holdOutput(null, entry.message, !receiver.isPresettled());
+        removeFromReady.accept(entry);
+        dispatcher.assign(entry, receiver);
+        entry.remaining = ready.size();
+        entry.deliver(loop);
+        if (hold != OutputHold.NONE) {
+            // By then the protocol has its own hold.
+            Loop client = receiver.clientLoop();
+            loop.send(client, () -> client.send(loop, hold::release));
+        }
+    }
+}
