@@ -196,7 +196,7 @@ public enum LogEvent {
                     + " At most one line per 10 s.",
             "Check for a full disk."),
     COMPACTION_FAILED(5202, Level.WARN,
-            "Compaction skipped corrupt data in a journal segment. It still copies the intact records.",
+            "Compaction skipped corrupt or unreadable data in a journal segment. It still copies the intact records.",
             "Stop the broker and run `sluicemq journal verify`."),
     FILE_NOT_DELETED(5203, Level.WARN,
             "Deleting an obsolete segment or checkpoint failed. At most five lines per 10 s.",

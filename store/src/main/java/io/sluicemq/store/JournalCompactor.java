@@ -8,7 +8,9 @@ import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.IntStream;
 
 /**
@@ -26,6 +28,8 @@ final class JournalCompactor {
     /** Scanning is cheaper than copying and syncing, so its rate limit is higher by this factor. */
     private static final int SCAN_FACTOR = 16;
     private static final long RETRY_NANOS = 10_000_000;
+
+    private static final long UNREADABLE_RETRY_NANOS = 60_000_000_000L;
 
     /** On a full disk, dense segments leave this fraction of a segment for acknowledgements. */
     private static final int RESERVE_DIVISOR = 16;
@@ -48,6 +52,8 @@ final class JournalCompactor {
     private Phase phase = Phase.SELECT;
     private long notBefore;
     private long retryAt = Long.MIN_VALUE;
+    private final Set<JournalSegment> unreadable = new HashSet<>();
+    private long unreadableRetryAt;
     private JournalSegment segment;
     private DiskFile file;
     private SegmentScanner scanner;
@@ -97,6 +103,19 @@ final class JournalCompactor {
      */
     long step(long now, long replayStart, boolean noMoreSegments) throws IOException {
         diskExhausted = noMoreSegments;
+        try {
+            return advance(now, replayStart);
+        } catch (IOException e) {
+            // Only reads fail here. One unreadable segment must stop neither the broker nor the compaction of others.
+            journal.warn(LogEvent.COMPACTION_FAILED, "Compaction skipped unreadable segment " + segment.fileName(), e);
+            journal.onReadFailed(e);
+            unreadable.add(segment);
+            unreadableRetryAt = now + UNREADABLE_RETRY_NANOS;
+            return finishSegment(now);
+        }
+    }
+
+    private long advance(long now, long replayStart) throws IOException {
         switch (phase) {
             case SELECT -> {
                 return selectSegment(now, replayStart);
@@ -148,9 +167,13 @@ final class JournalCompactor {
         if (now < notBefore) {
             return notBefore - now;
         }
+        if (now >= unreadableRetryAt) {
+            unreadable.forEach(each -> each.rescanRequested = true);
+            unreadable.clear();
+        }
         segment = policy.select(replayStart, journal.isFull(), capacityBytes());
         if (segment == null) {
-            return JournalWorkerScheduler.UNTIL_WOKEN;
+            return unreadable.isEmpty() ? JournalWorkerScheduler.UNTIL_WOKEN : unreadableRetryAt - now;
         }
         file = disk.openReadOnly(segment.fileName());
         scanner = new SegmentScanner(file, segment, journal.journalId(), segment.firstRecord());
