@@ -42,6 +42,7 @@ public final class CrashCampaign implements Callable<Integer> {
     private static final int MIN_LOAD_MILLIS = 300;
     private static final int QUICK_MILLIS = 150;
     private static final int BACKLOG_LIMIT = 2_000;
+    private static final int QUICK_BACKLOG_LIMIT = 200;
     private static final Pattern TRUNCATION = Pattern.compile("\\b(torn|truncated)\\b", Pattern.CASE_INSENSITIVE);
 
     enum Sync {
@@ -78,7 +79,7 @@ public final class CrashCampaign implements Callable<Integer> {
     private boolean copy;
 
     @Option(names = "--quick",
-            description = "Minimize the time per round: 1 MiB segments, only kills, and at most "
+            description = "Minimize the time per round: 1 MiB segments, short queues, only kills, and at most "
                     + QUICK_MILLIS + " ms of load after the first confirm.")
     private boolean quick;
 
@@ -86,7 +87,7 @@ public final class CrashCampaign implements Callable<Integer> {
     private final CrashReport findings = new CrashReport();
     private final DurabilityChecker ledger = new DurabilityChecker(findings);
     private final TopologyChangeClient topology = new TopologyChangeClient(findings);
-    private final List<CrashLoadClient> clients = clients();
+    private List<CrashLoadClient> clients = List.of();
     private long endedAt;
     private boolean endedGracefully;
     private int starts;
@@ -103,26 +104,27 @@ public final class CrashCampaign implements Callable<Integer> {
         return new CommandLine(new CrashCampaign(out)).setCaseInsensitiveEnumValuesAllowed(true);
     }
 
-    private List<CrashLoadClient> clients() {
+    private List<CrashLoadClient> clients(int backlogLimit) {
         return List.of(
-                new ConfirmingProducer(1, BACKLOG_LIMIT, ledger, findings),
-                new ConfirmingProducer(2, BACKLOG_LIMIT, ledger, findings),
-                new TransactedProducer(3, BACKLOG_LIMIT, ledger, findings),
+                new ConfirmingProducer(1, backlogLimit, ledger, findings),
+                new ConfirmingProducer(2, backlogLimit, ledger, findings),
+                new TransactedProducer(3, backlogLimit, ledger, findings),
                 new AckingConsumer("direct-0", ledger, findings),
                 new AckingConsumer("direct-0", ledger, findings),
                 new AckingConsumer("direct-1", ledger, findings),
                 new AckingConsumer("spread-0", ledger, findings),
                 new AckingConsumer("spread-1", ledger, findings),
                 new AckingConsumer("moved-0", ledger, findings),
-                new TransactedMover(4, "direct-2", BACKLOG_LIMIT, ledger, findings),
-                new TransactedMover(5, "spread-2", BACKLOG_LIMIT, ledger, findings),
-                new TransactedMover(6, "moved-1", BACKLOG_LIMIT, ledger, findings),
+                new TransactedMover(4, "direct-2", backlogLimit, ledger, findings),
+                new TransactedMover(5, "spread-2", backlogLimit, ledger, findings),
+                new TransactedMover(6, "moved-1", backlogLimit, ledger, findings),
                 topology);
     }
 
     @Override
     public Integer call() throws IOException, InterruptedException, TimeoutException {
         checkOptions();
+        clients = clients(quick ? QUICK_BACKLOG_LIMIT : BACKLOG_LIMIT);
         long chosen = seed == null ? System.nanoTime() : seed;
         Path workDir = dir == null ? Files.createTempDirectory("sluicemq-crash-") : Files.createDirectories(dir);
         String repeat =

@@ -29,7 +29,7 @@ final class DurabilityChecker {
     private static final class QueueContents {
         final Map<Long, TrackedQueueMessage> live = new HashMap<>();
         final Map<Long, Removal> ended = new HashMap<>();
-        int unsettled;
+        int undelivered;
     }
 
     /** The observed effects of a transaction whose commit got no response. */
@@ -58,7 +58,7 @@ final class DurabilityChecker {
         for (String queue : to) {
             QueueContents contents = queues.get(queue);
             contents.live.put(id, new TrackedQueueMessage(publication));
-            contents.unsettled++;
+            contents.undelivered++;
         }
         return publication;
     }
@@ -83,9 +83,9 @@ final class DurabilityChecker {
         acked.forEach(copy -> copy.settlement = null);
     }
 
-    /** Returns the number of unsettled messages in a queue. */
+    /** Returns the number of messages sent to a queue, or recovered in it, and not delivered in this run. */
     synchronized int backlog(String queue) {
-        return queues.get(queue).unsettled;
+        return queues.get(queue).undelivered;
     }
 
     // ---- consumers
@@ -113,6 +113,10 @@ final class DurabilityChecker {
         }
         if (copy.deliveredAt != 0 && !redelivered) {
             findings.fault("delivered: " + name + " again without the redelivered flag");
+        }
+        if (copy.deliveredInRun != run) {
+            copy.deliveredInRun = run;
+            contents.undelivered--;
         }
         if (copy.deliveredAt == 0) {
             copy.deliveredAt = System.nanoTime();
@@ -154,7 +158,7 @@ final class DurabilityChecker {
             absent(queue, contents, present, evidence, partly);
             contents.live.clear();
             contents.live.putAll(present);
-            contents.unsettled = present.size();
+            contents.undelivered = present.size();
             findings.count("messages found after restarts", present.size());
         });
         for (InDoubtEvidence each : evidence.values()) {

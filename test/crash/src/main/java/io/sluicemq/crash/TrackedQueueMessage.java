@@ -11,6 +11,9 @@ final class TrackedQueueMessage {
     /** {@link System#nanoTime} of its first delivery to a client; 0 if there was none. */
     long deliveredAt;
 
+    /** The latest run of the broker that delivered it to the workload; 0 if there was none. */
+    int deliveredInRun;
+
     /** Null while unsettled. */
     TrackedAckBatch settlement;
 
