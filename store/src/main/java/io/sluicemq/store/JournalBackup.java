@@ -113,24 +113,26 @@ public final class JournalBackup implements Closeable {
         }
         journalId = SegmentHeader.maskOf(header.journalId());
         SegmentScanner scanner = scanner(start, 0);
-        SegmentScanner.ScanResult found;
-        do {
-            found = scanner.next();
-        } while (found == SegmentScanner.ScanResult.RECORD);
-        long end = scanner.position();
-        boolean corrupt;
-        if (found == SegmentScanner.ScanResult.SEAL) {
-            long next = scanner.payload().getLong();
-            Long held = segments.higherKey(start);
-            corrupt = held == null
-                    ? list().stream().noneMatch(name -> SegmentHeader.startOf(name) >= next)
-                    : held != next;
-        } else {
-            // If the writer has only advanced, the record at the end is complete by now.
-            corrupt = scanner.trailingData().provenBy() >= 0
-                    && scanner(start, end).next() == SegmentScanner.ScanResult.NONE;
+        while (true) {
+            SegmentScanner.ScanResult found = scanner.next();
+            long end = scanner.position();
+            if (found == SegmentScanner.ScanResult.SEAL) {
+                return isSuccessorMissing(start, scanner.payload().getLong()) ? Long.MAX_VALUE : end;
+            }
+            if (found == SegmentScanner.ScanResult.NONE) {
+                long proof = scanner.trailingData().provenBy();
+                // If the writer has only advanced, the record at the end is complete by now.
+                if (proof < 0 || scanner(start, end).next() != SegmentScanner.ScanResult.NONE) {
+                    return end;
+                }
+                scanner = scanner(start, proof); // the corrupt range becomes part of the copy
+            }
         }
-        return corrupt ? Long.MAX_VALUE : end;
+    }
+
+    private boolean isSuccessorMissing(long start, long next) throws IOException {
+        Long held = segments.higherKey(start);
+        return held == null ? list().stream().noneMatch(name -> SegmentHeader.startOf(name) >= next) : held != next;
     }
 
     private SegmentScanner scanner(long start, long from) throws IOException {

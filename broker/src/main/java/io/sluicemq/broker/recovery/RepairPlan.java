@@ -169,6 +169,11 @@ public final class RepairPlan {
         return List.copyOf(findings);
     }
 
+    /** Whether the corruption is confined to data that is no longer needed. */
+    public boolean isLossless() {
+        return lost == 0 && !salvage.hasGapAfter(0);
+    }
+
     /** The totals, as one line. */
     public String summary() {
         return CountFormat.format(kept, "message") + " salvaged, " + lost + " known to be lost."

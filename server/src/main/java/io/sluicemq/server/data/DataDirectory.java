@@ -29,6 +29,7 @@ import java.util.stream.Stream;
  * <pre>
  * sluicemq.format   "sluicemq data folder, format 1" and a line feed
  * log/              the journal
+ * sluicemq.journal  empty; shows that a journal was created, so that a lost one is not mistaken for a new one
  * quarantine/       segments in which the broker found corruption
  * repair-N/         the report and the original files of a journal repair
  * admin.sock        the admin socket, while a broker runs
@@ -43,6 +44,7 @@ public final class DataDirectory implements AutoCloseable {
     public static final String JOURNAL_DIRECTORY = "log";
 
     static final String FORMAT_FILE = "sluicemq.format";
+    static final String JOURNAL_MARKER = "sluicemq.journal";
     static final String LOCK_FILE = "sluicemq.lock";
     private static final String NEW_FORMAT_FILE = FORMAT_FILE + ".new";
 

@@ -92,7 +92,8 @@ public final class DataDirectoryBackup {
         boolean hasUsers = copyUsers(usersFile == null ? data.resolve(UserConfigKeys.DEFAULT_USERS_FILE) : usersFile);
         err.println("Verifying the copy");
         err.flush();
-        if (!DataDirectoryRepair.verify(journal, err)) {
+        // A quarantined record stays in its segment, and must not fail every backup until that segment is deleted.
+        if (!DataDirectoryRepair.verify(journal, err) && !DataDirectoryRepair.repairIfLossless(target, err)) {
             err.println("sluicemq: the backup is corrupt; to salvage it, run 'sluicemq journal repair " + target + "'");
             return false;
         }

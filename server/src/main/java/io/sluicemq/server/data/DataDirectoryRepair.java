@@ -88,6 +88,22 @@ public final class DataDirectoryRepair {
             out.println("The journal is intact and was not changed.");
             return true;
         }
+        return apply(salvage, plan, dryRun);
+    }
+
+    /** Repairs a directory that no broker can open, unless that would lose data; returns whether it is now intact. */
+    static boolean repairIfLossless(Path data, PrintWriter out) throws IOException {
+        DataDirectoryRepair repair = new DataDirectoryRepair(data, null, out);
+        JournalSalvage salvage = JournalSalvage.scan(repair.journal);
+        RepairPlan plan = RepairPlan.of(salvage, null);
+        if (!plan.isLossless()) {
+            return false;
+        }
+        out.println("The corruption affects no queued message; repairing " + data);
+        return repair.apply(salvage, plan, false);
+    }
+
+    private boolean apply(JournalSalvage salvage, RepairPlan plan, boolean dryRun) throws IOException {
         List<String> report = new ArrayList<>(plan.findings());
         report.add(plan.summary());
         report.forEach(out::println);
@@ -100,6 +116,9 @@ public final class DataDirectoryRepair {
             number++;
         }
         Path originals = Files.createDirectory(data.resolve("repair-" + number));
+        if (journal.getFileSystem().supportedFileAttributeViews().contains("posix")) {
+            Files.setPosixFilePermissions(originals, Files.getPosixFilePermissions(journal)); // holds messages too
+        }
         DurableFiles.sync(Files.write(originals.resolve("report.txt"), report));
         salvage.rewrite(plan.chunks(), originals);
         boolean intact = verify(journal, out);

@@ -1,7 +1,7 @@
 package io.sluicemq.server.data;
 
-import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.CountFormat;
+import io.sluicemq.base.LogEvent;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.StorageConfig;
@@ -11,6 +11,7 @@ import io.sluicemq.store.RecoveryReport;
 import io.sluicemq.store.SyncMode;
 import io.sluicemq.store.ThreadWorkerScheduler;
 import io.sluicemq.store.UnsupportedJournalFormatException;
+import io.sluicemq.store.disk.DurableFiles;
 import io.sluicemq.store.disk.FileSystemDisk;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -42,9 +43,14 @@ public final class JournalLoader {
             throws DataDirectoryException {
         Path path = dir.path().resolve(DataDirectory.JOURNAL_DIRECTORY);
         String prefix = "cannot use the journal in " + path + ": ";
+        Path marker = dir.path().resolve(DataDirectory.JOURNAL_MARKER);
         long startNanos = System.nanoTime();
         RecoveredBrokerState store;
         try {
+            if (Files.exists(marker) && isEmpty(path)) {
+                throw new DataDirectoryException(prefix + "all files are missing; put them back, restore a backup, or"
+                        + " delete " + marker + " to start without any queues and messages");
+            }
             Files.createDirectories(path);
             store = RecoveredBrokerState.open(
                     new FileSystemDisk(path), options(config, limits), new ThreadWorkerScheduler("sluicemq-"));
@@ -62,8 +68,22 @@ public final class JournalLoader {
                         + "', which is not listed in virtual-hosts");
             }
         }
+        try {
+            if (Files.notExists(marker)) {
+                DurableFiles.sync(dir.path()); // the journal directory must be durable before the marker
+                Files.createFile(marker);
+            }
+        } catch (IOException e) {
+            store.close();
+            throw DataDirectory.unusable(dir.path(), e);
+        }
         report(store, path, System.nanoTime() - startNanos);
         return store;
+    }
+
+    private static boolean isEmpty(Path journal) throws IOException {
+        return Files.notExists(journal)
+                || new FileSystemDisk(journal).list().stream().allMatch(each -> each.name().equals("lost+found"));
     }
 
     static String reason(IOException e) {

@@ -9,6 +9,9 @@ import com.rabbitmq.client.Connection;
 import io.sluicemq.server.SluiceMQBuilder;
 import io.sluicemq.server.config.LimitConfigKeys;
 import io.sluicemq.server.config.StorageConfigKeys;
+import jakarta.jms.JMSConsumer;
+import jakarta.jms.JMSContext;
+import jakarta.jms.Message;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
@@ -18,16 +21,20 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Enumeration;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.LongStream;
+import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Missing segments, corrupt messages, repair, backup and a full journal, as an operator sees them. */
 class StorageFaultTest {
@@ -120,6 +127,101 @@ class StorageFaultTest {
         }
         try (InProcessBroker broker = new InProcessBroker(data)) {
             assertThat(broker.channel.messageCount("orders")).isZero();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"get", "selector", "browser"})
+    void shouldQuarantineForEveryKindOfReader(String reader) throws Exception {
+        List<Long> corrupt = List.of(0L, 9L, 10L, 49L);
+        DirectoryImage image = fill(50, 100, true);
+        for (long id : corrupt) {
+            image = flip(image, id);
+        }
+        List<Long> intact = LongStream.range(0, 50).boxed().filter(id -> !corrupt.contains(id)).toList();
+        List<byte[]> bodies = new ArrayList<>();
+
+        try (InProcessBroker broker = new InProcessBroker(data);
+                JMSContext jms =
+                        new JmsConnectionFactory("amqp://127.0.0.1:" + broker.broker.amqpPort()).createContext()) {
+            switch (reader) {
+                case "get" -> {
+                    while (bodies.size() < intact.size()) {
+                        bodies.add(broker.channel.basicGet("orders", true).getBody());
+                    }
+                    assertThat(broker.channel.basicGet("orders", true)).isNull();
+                }
+                case "selector" -> {
+                    JMSConsumer consumer = jms.createConsumer(jms.createQueue("orders"), "region IS NULL");
+                    while (bodies.size() < intact.size()) {
+                        bodies.add(consumer.receiveBody(byte[].class, TIMEOUT.toMillis()));
+                    }
+                    assertThat(consumer.receiveNoWait()).isNull();
+                }
+                default -> {
+                    Enumeration<?> browser = jms.createBrowser(jms.createQueue("orders")).getEnumeration();
+                    for (Object each : Collections.list(browser)) {
+                        bodies.add(((Message) each).getBody(byte[].class));
+                    }
+                }
+            }
+
+            assertThat(bodies).map(VerifiableBody::read).isEqualTo(intact);
+            assertThat(broker.channel.messageCount("orders")).isEqualTo(reader.equals("browser") ? intact.size() : 0);
+        }
+    }
+
+    @Test
+    void shouldBackUpOnceTheCorruptMessageIsQuarantined() throws Exception {
+        flip(fill(20, 100, true), 0);
+        assertThat(StorageToolResult.backup(data, other.resolve("before")).exitCode()).isEqualTo(1);
+
+        try (InProcessBroker broker = new InProcessBroker(data)) {
+            broker.channel.basicGet("orders", false);
+            InProcessBroker.publish(broker.channel, "", "orders", 20, 100);
+            broker.awaitConfirms();
+            DirectoryImage.readWhenIdle(data);
+
+            StorageToolResult backup = StorageToolResult.backup(data, other.resolve("after"));
+            assertThat(backup.exitCode()).as(backup.output()).isZero();
+            assertThat(backup.output()).contains("CORRUPT", "affects no queued message");
+        }
+        assertThat(drain(other.resolve("after"), "orders")).isEqualTo(allExcept(21, 0));
+    }
+
+    @Test
+    void shouldRefuseToStartWithoutTheWholeJournal() throws Exception {
+        fill(1, 100, true);
+
+        CrashCampaign.delete(data.resolve("log"));
+        assertThatThrownBy(() -> new InProcessBroker(data)).hasMessageContainingAll("missing", "sluicemq.journal");
+        Files.createDirectories(data.resolve("log/lost+found"));
+        assertThatThrownBy(() -> new InProcessBroker(data)).hasMessageContainingAll("missing", "sluicemq.journal");
+
+        Files.delete(data.resolve("sluicemq.journal"));
+        new InProcessBroker(data).close();
+    }
+
+    @Test
+    void shouldCompactPastACorruptMessageAndAnUnreadableSegment() throws Exception {
+        try (InProcessBroker broker = new InProcessBroker(data)) {
+            broker.declare("orders", "filler");
+            for (int id = 0; id < 40; id++) {
+                InProcessBroker.publish(broker.channel, "", "orders", id, 100 + 10 * id);
+                InProcessBroker.publish(broker.channel, "", "filler", 100 + id, 150_000);
+            }
+            broker.awaitConfirms();
+        }
+        List<Path> segments = flip(DirectoryImage.read(data), 2).segments().stream().map(data::resolve).toList();
+
+        try (InProcessBroker broker = new InProcessBroker(InProcessBroker.builder(data).httpPort(0))) {
+            Files.move(segments.get(1), other.resolve("segment"));
+            broker.channel.queueDelete("filler");
+            await().atMost(TIMEOUT).until(() -> get(broker, "/health/storage").contains("journal-unreadable"));
+            await().atMost(TIMEOUT).until(() -> Files.notExists(segments.get(2)));
+            Files.move(other.resolve("segment"), segments.get(1));
+
+            assertThat(broker.drain("orders")).isEqualTo(allExcept(40, 2));
         }
     }
 
