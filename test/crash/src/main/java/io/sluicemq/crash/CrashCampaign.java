@@ -80,7 +80,7 @@ public final class CrashCampaign implements Callable<Integer> {
 
     @Option(names = "--quick",
             description = "Minimize the time per round: 1 MiB segments, short queues, only kills, and at most "
-                    + QUICK_MILLIS + " ms of load after the first confirm.")
+                    + QUICK_MILLIS + " ms of load after the first confirm and commit.")
     private boolean quick;
 
     private final PrintStream out;
@@ -237,13 +237,14 @@ public final class CrashCampaign implements Callable<Integer> {
                 : MIN_LOAD_MILLIS + random.nextInt(maxLoadMillis - MIN_LOAD_MILLIS + 1);
         boolean graceful = round > rounds || (!quick && random.nextInt(6) == 0);
         CountDownLatch confirmed = findings.next("confirmed");
+        CountDownLatch committed = findings.next("transactions committed");
         // The last start only verifies.
         CrashWorkload load =
                 CrashWorkload.start(round > rounds ? List.of() : clients, broker.port(), new Random(random.nextLong()),
                         findings);
         if (round <= rounds) {
-            if (quick && !confirmed.await(1, TimeUnit.MINUTES)) {
-                findings.fault("no publish was confirmed within a minute");
+            if (quick && !(confirmed.await(1, TimeUnit.MINUTES) && committed.await(1, TimeUnit.MINUTES))) {
+                findings.fault("no publish was confirmed, or no transaction committed, within a minute");
             }
             load.runFor(millis);
         }

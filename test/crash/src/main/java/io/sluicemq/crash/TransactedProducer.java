@@ -32,7 +32,8 @@ final class TransactedProducer implements CrashLoadClient {
             channel.txSelect();
             TrackedTransaction open;
             do {
-                while (WorkloadQueues.ALL.stream().anyMatch(queue -> ledger.backlog(queue) > backlogLimit)) {
+                // Twice the limit, or the faster confirming producers would keep this one paused.
+                while (WorkloadQueues.ALL.stream().anyMatch(queue -> ledger.backlog(queue) > 2 * backlogLimit)) {
                     CrashLoadClient.pause(channel, PAUSE_NANOS);
                 }
                 open = transact(channel, random);
