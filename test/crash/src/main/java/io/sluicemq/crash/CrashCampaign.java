@@ -198,7 +198,8 @@ public final class CrashCampaign implements Callable<Integer> {
     private String[] options(Path workDir) throws IOException {
         List<String> options = new ArrayList<>(List.of("--data", workDir.resolve("data").toString()));
         if (quick) {
-            options.addAll(List.of("--set", "storage.segment-size=1MiB"));
+            InProcessBroker.writeUsersFile(workDir.resolve("data"));
+            options.addAll(List.of("--set", "storage.segment-size=1MiB", "--set", "anonymous-login=true"));
         }
         Path file = config;
         if (sync != null) {

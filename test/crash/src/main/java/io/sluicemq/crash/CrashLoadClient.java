@@ -4,8 +4,10 @@ import com.rabbitmq.client.AlreadyClosedException;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.DefaultSaslConfig;
 import com.rabbitmq.client.ShutdownSignalException;
 import java.io.IOException;
+import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
@@ -16,7 +18,7 @@ interface CrashLoadClient {
     /** Runs until the connection fails with an exception. */
     void run(Connection connection, Random random) throws IOException, TimeoutException, InterruptedException;
 
-    /** Connects without automatic recovery. */
+    /** Connects without automatic recovery; anonymously if the broker allows it, otherwise as guest. */
     static Connection connect(int port) throws IOException, TimeoutException {
         return factory(port).newConnection();
     }
@@ -27,6 +29,9 @@ interface CrashLoadClient {
         factory.setPort(port);
         factory.setAutomaticRecoveryEnabled(false);
         factory.setRequestedHeartbeat(0);
+        factory.setSaslConfig(offered ->
+                (List.of(offered).contains("ANONYMOUS") ? DefaultSaslConfig.ANONYMOUS : DefaultSaslConfig.PLAIN)
+                        .getSaslMechanism(offered));
         return factory;
     }
 

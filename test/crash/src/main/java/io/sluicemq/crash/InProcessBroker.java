@@ -2,8 +2,6 @@ package io.sluicemq.crash;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
-import com.rabbitmq.client.ConnectionFactory;
-import com.rabbitmq.client.DefaultSaslConfig;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;
 import io.sluicemq.server.config.StorageConfigKeys;
@@ -32,9 +30,7 @@ final class InProcessBroker implements AutoCloseable {
     InProcessBroker(SluiceMQBuilder builder) throws IOException, TimeoutException {
         broker = builder.start();
         try {
-            ConnectionFactory factory = CrashLoadClient.factory(broker.amqpPort());
-            factory.setSaslConfig(DefaultSaslConfig.ANONYMOUS);
-            connection = factory.newConnection();
+            connection = CrashLoadClient.connect(broker.amqpPort());
             channel = connection.createChannel();
             channel.confirmSelect();
         } catch (IOException | TimeoutException e) {
