@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param originalExpiration the removed time-to-live in milliseconds, as the sender wrote it; null if none
  * @param senderSupplied whether the entry came from a client that republished the message; such entries are counted and shown,
  *     but ignored by cycle detection
+ * @param description a linked broker's reason for refusing the message; null if none
  */
 public record DeadLetterEvent(
         String queue,
@@ -21,7 +22,15 @@ public record DeadLetterEvent(
         String exchange,
         List<String> routingKeys,
         @Nullable String originalExpiration,
-        boolean senderSupplied) {
+        boolean senderSupplied,
+        @Nullable String description) {
+
+    /** Creates an entry without a description. */
+    public DeadLetterEvent(
+            String queue, Reason reason, long count, long firstTimeMillis, String exchange, List<String> routingKeys,
+            @Nullable String originalExpiration, boolean senderSupplied) {
+        this(queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, senderSupplied, null);
+    }
 
     /** Creates an entry recorded by this broker. */
     public DeadLetterEvent(
@@ -33,6 +42,11 @@ public record DeadLetterEvent(
             List<String> routingKeys,
             @Nullable String originalExpiration) {
         this(queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, false);
+    }
+
+    public DeadLetterEvent withDescription(@Nullable String text) {
+        return new DeadLetterEvent(
+                queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, senderSupplied, text);
     }
 
     public enum Reason {

@@ -153,8 +153,11 @@ public enum LogEvent {
             "A message exceeds a consumer's frame size or message size limit and was left for other consumers.",
             "Raise the client's frame-max or max-message-size if no other consumer accepts such messages."),
     DEAD_LETTER_QUEUE_NOT_CREATED(4103, Level.WARN,
-            "A configured dead-letter or expiry queue could not be created. Messages for it are dropped.",
+            "A configured dead-letter or expiry queue could not be created. Messages for it are held.",
             "Remove the cause, such as a queue quota, then declare the queue."),
+    DEAD_LETTERS_HELD(4110, Level.WARN,
+            "A queue holds dead letters because their target is missing or full. At most one line per 10 s per event loop.",
+            "Declare, bind or drain the target. See [dead letters](dead-letters.md)."),
 
     // ---- 5: store
 

@@ -22,4 +22,7 @@ public interface LinkDelivery extends Delivery {
 
     /** Returns the path to send with the message. It ends with this node. */
     List<String> path();
+
+    /** Sets the peer's reason for the dead-letter history, which keeps 256 characters. Call before rejecting. */
+    void setRefusal(String reason);
 }

@@ -57,7 +57,7 @@ final class AdminViewMapper {
         CapacityAccount account = queue.account();
         return new QueueView(
                 info, stats.readyMessages(), stats.readyBytes(), stats.unsettledMessages(),
-                stats.unsettledBytes(), stats.delayedMessages(), stats.delayedBytes(),
+                stats.unsettledBytes(), stats.delayedMessages(), stats.delayedBytes(), stats.pendingDeadLetters(),
                 stats.residentMessages(), stats.residentBytes(), stats.consumers(), stats.oldestMillis(),
                 stats.paused(), account.usedBytes(), account.usedMessages(), limits(account.limits()),
                 account.droppedMessages(), account.rejectedMessages(),

@@ -2,6 +2,7 @@ package io.sluicemq.broker.admission;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.memory.LoopMemoryTracker;
@@ -177,7 +178,7 @@ public final class AdmissionController {
                 request.onAdmitted();
                 return null;
             }
-            switch (AdmissionRequest.policy(full)) {
+            switch (request.alwaysBlocks() ? AddressFullPolicy.BLOCK : AdmissionRequest.policy(full)) {
                 case DROP -> request.dropFor(full);
                 case FAIL -> {
                     counters.refusedByPolicy++;

@@ -77,6 +77,11 @@ public abstract class AdmissionRequest {
         return false;
     }
 
+    /** Whether the request blocks under the fail and drop policies too. Only for the broker's own requests. */
+    protected boolean alwaysBlocks() {
+        return false;
+    }
+
     public final boolean isReserved(int target) {
         return reserved[target];
     }

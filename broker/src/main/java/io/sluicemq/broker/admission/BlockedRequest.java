@@ -152,6 +152,11 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         }
     }
 
+    @Override
+    public boolean alwaysBlocks() {
+        return request.alwaysBlocks();
+    }
+
     /** Called when one account granted capacity but {@code full} has none. */
     void onUnusableGrant(CapacityAccount full) {
         if (++unusableGrants < MAX_UNUSABLE_GRANTS) {

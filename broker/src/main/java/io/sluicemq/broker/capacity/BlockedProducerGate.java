@@ -160,7 +160,8 @@ public final class BlockedProducerGate {
 
     private boolean mayWait(CapacityRequest ticket) {
         return switch (account.limits().policy()) {
-            case FAIL, DROP -> false;
+            case FAIL, DROP -> ticket.requester().alwaysBlocks()
+                    && account.canEverFit(ticket.minBytes(), ticket.minMessages());
             case BLOCK, PAGE, RING -> account.canEverFit(ticket.minBytes(), ticket.minMessages());
         };
     }

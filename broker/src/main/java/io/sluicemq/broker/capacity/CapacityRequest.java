@@ -5,7 +5,7 @@ import io.sluicemq.base.Loop;
 /** A request for capacity waiting at a {@link BlockedProducerGate}. Immutable; compared by identity. */
 public final class CapacityRequest {
 
-    /** The owner of a request. Called on its own loop, except for the two constant display names. */
+    /** The owner of a request. Called on its own loop, except for the constant display names and policy. */
     public interface Requester {
 
         /** Capacity was reserved, completing the request. The requester must release any unused part. */
@@ -13,6 +13,11 @@ public final class CapacityRequest {
 
         /** The limits changed and the request was discarded; the requester must try again. */
         void retry(CapacityRequest ticket);
+
+        /** Whether the request waits under the fail and drop policies too. */
+        default boolean alwaysBlocks() {
+            return false;
+        }
 
         /** The connection's display name. */
         String connection();

@@ -311,7 +311,11 @@ public final class CheckpointCoordinator {
                         break;
                     }
                     snapshot = queue.snapshot();
-                    if (snapshot != null && queue.hasLinks()) {
+                    if (snapshot != null && queue.needsTombstone()) {
+                        byte[] record = queue.tombstone().encode();
+                        chunks.add(chunk(1 + Integer.BYTES + record.length)
+                                .put(CheckpointChunkType.TOPOLOGY).putInt(record.length).put(record).flip());
+                    } else if (snapshot != null && queue.hasLinks()) {
                         queue.links().snapshot(transfers -> chunks.add(linkChunk(transfers)));
                     }
                     continue;

@@ -4,10 +4,8 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.Producer;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.PackedStringList;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.BlockedRequest;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
@@ -19,37 +17,22 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.options.QueueOptions;
-import io.sluicemq.broker.routing.Exchange;
-import io.sluicemq.broker.routing.MatchingLimitException;
-import io.sluicemq.broker.routing.RoutingTable;
-import io.sluicemq.broker.routing.TargetQueueSet;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.Arrays;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.function.IntConsumer;
 
 /**
  * Republishes messages, with their death history, through their queue's dead-letter exchange, in the order in which
  * they left the queue.
- *
- * <p>Cycles are broken as in RabbitMQ: a message does not re-enter a queue that dead-lettered it, unless a consumer
- * rejected it in between. A history supplied by the producer is continued, as republishing applications expect, but is
- * not evidence of a cycle.
  *
  * <p>A full target blocks only later dead-lettered messages of the same source queue. A blocked message stays charged
  * to its source; where that would deadlock, some are {@linkplain #uncharge uncharged}.
  */
 @LoopOwned
 public final class DeadLetterPublisher {
-
-    /** @param position the source's journal position or {@link BrokerJournal#NONE}; removed after the copy is appended */
-    private record SourceMessage(
-            Queue queue, Message message, DeadLetterEvent.Reason reason, long position, int share,
-            Completion completion) {}
 
     /** Per source queue, the most blocked messages that may be uncharged to admit others. */
     private static final int MAX_UNCHARGED = 64;
@@ -60,10 +43,7 @@ public final class DeadLetterPublisher {
     private final RoutingView host;
     private final LoopContext context;
     private final ArrayDeque<SourceMessage> pending = new ArrayDeque<>();
-    private final TargetQueueSet<QueueProxy> routes = new TargetQueueSet<>(MessageFilter.MAX_COST);
-    /** Queues whose dead letters were expensive to route, and which wait for their next turn. */
-    private final Set<Queue> yielding = new HashSet<>(0);
-
+    private final DeadLetterRouter router;
     private final ArrayDeque<PendingJournalWrite> pendingWrites = new ArrayDeque<>();
     private final AdmissionController admission;
     /** Has an entry while a queue has blocked or uncharged messages. */
@@ -79,7 +59,9 @@ public final class DeadLetterPublisher {
         private CapacityAccount shared;
     }
 
-    public DeadLetterPublisher(RoutingView host, LoopContext context) {
+    /** @param routeWatchers counts the queues that start (1) or cease (-1) to need {@link #retryHeld} */
+    public DeadLetterPublisher(RoutingView host, LoopContext context, IntConsumer routeWatchers) {
+        this.router = new DeadLetterRouter(host, context, routeWatchers, this);
         this.host = host;
         this.context = context;
         this.admission = new AdmissionController(
@@ -88,9 +70,9 @@ public final class DeadLetterPublisher {
     }
 
     public void send(
-            Queue queue, Message message, DeadLetterEvent.Reason reason, long position, int share,
+            Queue queue, Message message, DeadLetterEvent.Reason reason, String description, long position, int share,
             Completion completion) {
-        pending.addLast(new SourceMessage(queue, message, reason, position, share, completion));
+        pending.addLast(new SourceMessage(queue, message, reason, description, position, share, completion, true));
         if (sending) {
             // Re-entrant call: the outer call publishes this message, which avoids recursion.
             return;
@@ -98,11 +80,16 @@ public final class DeadLetterPublisher {
         sending = true;
         try {
             for (SourceMessage source = pending.pollFirst(); source != null; source = pending.pollFirst()) {
-                publish(source);
+                router.add(source);
             }
         } finally {
             sending = false;
         }
+    }
+
+    /** Retries the held dead letters after a change of routes or address settings. */
+    public void retryHeld() {
+        router.retryAll();
     }
 
     /** Whether dead-lettering from the queue is waiting for address or journal capacity. */
@@ -110,15 +97,14 @@ public final class DeadLetterPublisher {
         return !pendingWrites.isEmpty() || !admission.blockedRequests(queue).isEmpty();
     }
 
-    /** The number of the queue's messages waiting for address capacity. */
+    /** The number of the queue's messages waiting for a target or its capacity. */
     public int blockedCount(Queue queue) {
-        return admission.isIdle() ? 0 : admission.blockedRequests(queue).size();
+        return router.heldCount(queue) + (admission.isIdle() ? 0 : admission.blockedRequests(queue).size());
     }
 
     /** The size of the queue's messages waiting for journal capacity or, unless uncharged, for address capacity. */
     public long blockedBytes(Queue queue) {
-        // A yielding queue counts as full, so that its backlog holds further dead letters.
-        return yielding.contains(queue) ? Integer.MAX_VALUE : blockedBytes.getOrDefault(queue, 0L);
+        return router.heldBytes(queue) + blockedBytes.getOrDefault(queue, 0L);
     }
 
     public AdmissionController admission() {
@@ -169,72 +155,18 @@ public final class DeadLetterPublisher {
         }
     }
 
-    private void publish(SourceMessage source) {
-        Queue queue = source.queue();
-        Message message = source.message();
-        DeadLetterEvent.Reason reason = source.reason();
-        QueueOptions options = queue.options();
-        if (!options.deadLetters(reason)) {
-            // A reload removed the address while the message was being read from the journal.
-            countDropped(reason);
-            removeSource(source, true);
-            return;
+    /** @param promised the targets that have promised capacity under their length limit; null for at most once */
+    void submit(SourceMessage source, Message deadLetter, List<QueueProxy> targets, List<QueueProxy> promised) {
+        for (QueueProxy target : targets) {
+            context.memory.holders().onDeadLettered(source.queue(), target.queue(), deadLetter.sizeBytes());
         }
-        RoutingTable<QueueProxy> table = host.table();
-        Exchange<QueueProxy> exchange = table.exchange(options.deadLetterExchange(reason));
-        List<DeadLetterEvent> deaths = history(queue.name(), message, reason);
-        boolean ownKeys = options.deadLetterRoutingKey(reason) == null;
-        Message deadLetter = message.deadLettered(
-                options.deadLetterExchange(reason),
-                ownKeys ? message.routingKey() : options.deadLetterRoutingKey(reason),
-                ownKeys ? message.extraKeys() : List.of(),
-                deaths);
-        List<QueueProxy> targets = new ArrayList<>();
-        if (exchange != null) {
-            route(queue, table, exchange, deadLetter);
-            for (int i = 0; i < routes.size(); i++) {
-                QueueProxy target = routes.get(i);
-                if (!target.queue().options().accepts(deadLetter, null, routes.size())) {
-                    continue;
-                }
-                if (reason != DeadLetterEvent.Reason.REJECTED
-                        && isCycle(target.queue().name(), deaths)) {
-                    context.counters.droppedInCycles++;
-                } else {
-                    targets.add(target);
-                    context.memory.holders().onDeadLettered(queue, target.queue(), deadLetter.sizeBytes());
-                }
-            }
-            routes.clear();
-        }
-        if (targets.isEmpty()) {
-            countDropped(reason);
-            removeSource(source, true);
-            return;
-        }
-        CapacityAccount exchangeAccount = host.multicastAccount(deadLetter.exchange(), deadLetter.routingKey());
-        admission.submit(new DeadLetterRequest(source, deadLetter, targets.toArray(QueueProxy[]::new), exchangeAccount),
-                queue);
+        admission.submit(
+                new DeadLetterRequest(source, deadLetter, targets.toArray(QueueProxy[]::new), promised), source.queue());
     }
 
-    /** Fills {@link #routes}; leaves it empty if the message exceeds the matching work limit. */
-    private void route(Queue source, RoutingTable<QueueProxy> table, Exchange<QueueProxy> exchange, Message message) {
-        long work = MessageFilter.MAX_COST;
-        routes.clear();
-        try {
-            table.route(exchange, message.routingKey(), message.extraKeys(), message::headers, routes);
-            work = routes.work();
-        } catch (MatchingLimitException e) {
-            routes.clear();
-            context.metrics.limitExceeded(
-                    "dead letter from " + source + " over the matching work limit; dropped as unroutable");
-        }
-        if (work > MessageFilter.INLINE_COST && !context.matching.tryCharge(work) && yielding.add(source)) {
-            context.matching.defer(work, () -> {
-                yielding.remove(source);
-                source.onDeadLettersUnblocked();
-            });
-        }
+    void drop(SourceMessage source) {
+        countDropped(source.reason());
+        removeSource(source, source.charged());
     }
 
     private void countDropped(DeadLetterEvent.Reason reason) {
@@ -248,6 +180,7 @@ public final class DeadLetterPublisher {
     private final class DeadLetterRequest extends MessageAdmissionRequest {
 
         private final SourceMessage source;
+        private final List<QueueProxy> promised;
         private boolean[] reserved;
         private boolean uncharged;
         private boolean replaced;
@@ -255,10 +188,16 @@ public final class DeadLetterPublisher {
         /** Its part of the source queue's blocked bytes. */
         private long countedBytes;
 
-        DeadLetterRequest(SourceMessage source, Message message, QueueProxy[] targets,
-                CapacityAccount exchangeAccount) {
-            super(context.counters, message, targets, exchangeAccount);
+        DeadLetterRequest(SourceMessage source, Message message, QueueProxy[] targets, List<QueueProxy> promised) {
+            super(context.counters, message, targets, host.multicastAccount(message.exchange(), message.routingKey()));
             this.source = source;
+            this.promised = promised;
+            this.uncharged = !source.charged();
+        }
+
+        @Override
+        protected boolean alwaysBlocks() {
+            return promised != null;
         }
 
         /** Returns the bytes freed in the source queue, or 0 if already uncharged. */
@@ -334,6 +273,12 @@ public final class DeadLetterPublisher {
                 finish();
                 return;
             }
+            // A deletion that unblocked this request is visible here, although the target may be on another loop.
+            if (alwaysBlocks() && Arrays.stream(targets).anyMatch(target -> target.queue().isRemoved())) {
+                release(context.loop, null);
+                router.reroute(abandon());
+                return;
+            }
             context.counters.deadLettered++;
             reserved = takeReserved();
             if (targets.length > 1) {
@@ -362,7 +307,12 @@ public final class DeadLetterPublisher {
             }
             message.published(context.loop.currentTimeMillis());
             for (int i = 0; i < route.size(); i++) {
-                route.targets()[i].enqueue(context, message, position, share, reserved[i], null, null);
+                QueueProxy target = route.targets()[i];
+                if (promised != null && target.queue().options().rejectsOverflow()) {
+                    target.enqueuePromised(context, message, position, share, reserved[i]);
+                } else {
+                    target.enqueue(context, message, position, share, reserved[i], null, null);
+                }
             }
             finish();
             return true;
@@ -377,6 +327,18 @@ public final class DeadLetterPublisher {
 
         private void finish() {
             removeSource(source, !uncharged);
+            end();
+        }
+
+        /** Ends the request and returns its source for another attempt. */
+        private SourceMessage abandon() {
+            HeldDeadLetters.withdraw(context.loop, message(), promised);
+            SourceMessage kept = uncharged ? source.uncharged() : source;
+            end();
+            return kept;
+        }
+
+        private void end() {
             uncharged = true; // the request briefly remains in the wait queue
             unchargeNext();
             if (wasBlocked) {
@@ -397,6 +359,10 @@ public final class DeadLetterPublisher {
 
         @Override
         protected void onRejected(BrokerError error) {
+            if (alwaysBlocks()) {
+                router.hold(abandon(), host.table(), "a message exceeds the size limit of its target address");
+                return;
+            }
             countDropped(source.reason());
             finish();
         }
@@ -413,67 +379,11 @@ public final class DeadLetterPublisher {
         }
         if (source.position() != BrokerJournal.NONE) {
             long position = source.queue().completeDeadLetter(source.position());
-            if (source.queue().isRemoved()) {
-                context.journal().releaseWhenDurable(position, source.share(), source.completion());
-            } else {
-                context.journal().removed(source.queue().id(), position, source.share(), source.completion());
-            }
+            source.queue().journal().recordRemoval(position, source.share(), source.completion());
             return;
         }
         if (source.completion() != null) {
             source.completion().succeed(context.loop);
         }
-    }
-
-    private List<DeadLetterEvent> history(String queue, Message message, DeadLetterEvent.Reason reason) {
-        boolean first = message.deaths().isEmpty();
-        List<DeadLetterEvent> before = first ? message.format().senderSuppliedDeaths(message) : message.deaths();
-        List<DeadLetterEvent> after = new ArrayList<>(before.size() + 1);
-        DeadLetterEvent latest = null;
-        for (DeadLetterEvent death : before) {
-            if (death.queue().equals(queue) && death.reason() == reason) {
-                latest = new DeadLetterEvent(
-                        queue,
-                        reason,
-                        death.count() + 1,
-                        death.firstTimeMillis(),
-                        death.exchange(),
-                        death.routingKeys(),
-                        death.originalExpiration());
-            } else {
-                after.add(death);
-            }
-        }
-        if (latest == null) {
-            List<String> keys = new ArrayList<>(1 + message.extraKeys().size());
-            keys.add(message.routingKey());
-            keys.addAll(message.extraKeys());
-            latest = new DeadLetterEvent(
-                    queue,
-                    reason,
-                    1,
-                    context.loop.currentTimeMillis(),
-                    message.exchange(),
-                    PackedStringList.pack(List.copyOf(keys)),
-                    first ? message.format().originalExpiration(message) : null);
-        }
-        after.addFirst(latest);
-        return List.copyOf(after);
-    }
-
-    /** Whether the history, newest first, leads back to {@code queue} without a rejection. */
-    private static boolean isCycle(String queue, List<DeadLetterEvent> deaths) {
-        for (DeadLetterEvent death : deaths) {
-            if (death.senderSupplied()) {
-                continue;
-            }
-            if (death.reason() == DeadLetterEvent.Reason.REJECTED) {
-                return false;
-            }
-            if (death.queue().equals(queue)) {
-                return true;
-            }
-        }
-        return false;
     }
 }

@@ -58,6 +58,15 @@ public record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
         }
     }
 
+    /** Like {@link #enqueue}, for a message for which the queue has {@linkplain Queue#promise promised} capacity. */
+    public void enqueuePromised(LoopContext here, Message message, long position, int share, boolean reserved) {
+        long own = queue.isJournaled() ? position : BrokerJournal.NONE;
+        run(here.loop, () -> {
+            queue.enqueuePromised(List.of(new PromisedMessage(message, own, share)), reserved);
+            home.memory.holders().onEnqueued(queue);
+        });
+    }
+
     /** Registers and starts a new queue. Call on the queue's loop. */
     public void open() {
         register();

@@ -433,6 +433,13 @@ public final class BrokerJournal implements JournalListener {
         append(new EncodedRecord(JournalRecordType.LINK, record.encode()));
     }
 
+    /** Appends queue updates ahead of later topology changes, buffering them if there is no capacity. */
+    public void append(QueueUpdateRecord record) {
+        ByteBuffer payload = ByteBuffer.allocate(record.length());
+        record.writeTo(payload);
+        append(new EncodedRecord(JournalRecordType.QUEUE_UPDATE, payload.flip()));
+    }
+
     private void append(EncodedRecord next) {
         if (!pending.isEmpty() || !write(next)) {
             pending.add(next);

@@ -29,8 +29,10 @@ import java.util.stream.IntStream;
  *  names      format(text) exchange(text) routingKey(text)
  *  extraKeys  count(varint) text*
  *  deaths     count(varint) death*, the latest first
- *  death      flags(u8; 1: claimed, 2: with an originalExpiration) reason(u8) count(varint) firstTimeMillis(i64)
+ *  death      flags(u8; 1: claimed, 2: with an originalExpiration, 4: with a description)
+ *             reason(u8) count(varint) firstTimeMillis(i64)
  *             queue(text) exchange(text) routingKeyCount(varint) routingKey(text)* [originalExpiration(text)]
+ *             [description(text)]
  *  reason     1 rejected, 2 expired, 3 maxlen, 4 delivery_limit
  *  text       bytes(varint) UTF-8
  *  body       the rest, bodyBytes long
@@ -58,6 +60,7 @@ public final class MessageRecord {
 
     private static final int CLAIMED = 1;
     private static final int EXPIRATION = 2;
+    private static final int DESCRIPTION = 4;
 
     private static final int MAX_PRIORITY = 0xFF;
     public static final int MAX_QUEUES = 0xFFFF;
@@ -113,6 +116,9 @@ public final class MessageRecord {
                     + NumberCodec.textBytes(death.queue())
                     + NumberCodec.textBytes(death.exchange())
                     + textsBytes(death.routingKeys());
+            if (death.description() != null) {
+                bytes += NumberCodec.textBytes(death.description());
+            }
             if (death.originalExpiration() != null) {
                 bytes += NumberCodec.textBytes(death.originalExpiration());
             }
@@ -193,7 +199,8 @@ public final class MessageRecord {
         NumberCodec.putVarint(target, deaths.size());
         for (DeadLetterEvent death : deaths) {
             String expiration = death.originalExpiration();
-            target.put((byte) ((death.senderSupplied() ? CLAIMED : 0) | (expiration == null ? 0 : EXPIRATION)));
+            target.put((byte) ((death.senderSupplied() ? CLAIMED : 0) | (expiration == null ? 0 : EXPIRATION)
+                    | (death.description() == null ? 0 : DESCRIPTION)));
             target.put(code(death.reason()));
             NumberCodec.putVarint(target, death.count());
             NumberCodec.putLong(target, death.firstTimeMillis());
@@ -202,6 +209,9 @@ public final class MessageRecord {
             putTexts(target, death.routingKeys());
             if (expiration != null) {
                 NumberCodec.putText(target, expiration);
+            }
+            if (death.description() != null) {
+                NumberCodec.putText(target, death.description());
             }
         }
     }
@@ -428,7 +438,7 @@ public final class MessageRecord {
 
     private static DeadLetterEvent readDeath(ByteBuffer p) throws MalformedRecordException {
         int flags = NumberCodec.readByte(p);
-        if ((flags & ~(CLAIMED | EXPIRATION)) != 0) {
+        if ((flags & ~(CLAIMED | EXPIRATION | DESCRIPTION)) != 0) {
             throw new MalformedRecordException("unknown dead-letter history flags " + (flags & 0xFF));
         }
         DeadLetterEvent.Reason reason = reason(NumberCodec.readByte(p));
@@ -439,7 +449,8 @@ public final class MessageRecord {
         List<String> routingKeys = readTexts(p);
         String expiration = (flags & EXPIRATION) == 0 ? null : NumberCodec.readText(p);
         return new DeadLetterEvent(
-                queue, reason, count, firstTimeMillis, exchange, routingKeys, expiration, (flags & CLAIMED) != 0);
+                queue, reason, count, firstTimeMillis, exchange, routingKeys, expiration, (flags & CLAIMED) != 0,
+                (flags & DESCRIPTION) == 0 ? null : NumberCodec.readText(p));
     }
 
     private static DeadLetterEvent.Reason reason(int code) throws MalformedRecordException {

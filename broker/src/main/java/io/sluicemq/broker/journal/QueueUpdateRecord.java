@@ -11,7 +11,7 @@ import java.nio.ByteBuffer;
  *  kind 0    queue: count = 1; then zigzag(queueId - previous, initially 0); applies to the following groups
  *  kind 1    removed:          then zigzag((position - previous, initially 0) / 8), applied count times
  *  kind 2    delivered:        then the same
- *  kind 3    failed: count = 1, then the same, and the failed deliveries so far (varint)
+ *  kind 3    failed: count = 1, then the same, and the failed deliveries so far (varint) or a {@link DeadLetterMark}
  * </pre>
  *
  * <p>Equal-sized messages removed in order have equal deltas, so any number of them takes two groups. Operations are

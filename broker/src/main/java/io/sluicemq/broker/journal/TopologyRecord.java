@@ -38,7 +38,13 @@ public sealed interface TopologyRecord {
             boolean autoDelete,
             String declaredBy,
             Map<String, Object> arguments)
-            implements TopologyRecord {}
+            implements TopologyRecord {
+
+        /** Whether the queue was deleted and remains only for its dead letters. Other journaled queues are durable. */
+        public boolean isTombstone() {
+            return !durable;
+        }
+    }
 
     record QueueDeleted(long id) implements TopologyRecord {}
 

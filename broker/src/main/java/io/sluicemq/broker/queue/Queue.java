@@ -21,6 +21,8 @@ import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.SlowConsumerSettings;
+import io.sluicemq.broker.journal.QueueUpdateRecord;
+import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
@@ -112,6 +114,8 @@ public final class Queue implements QueueContext {
     private final QueueExpiryTimer expiryTimer;
     private final SlowConsumerDetector slowConsumers;
     private boolean removed;
+    /** Whether it was recovered from a tombstone, so that {@link #start} removes it again. */
+    private boolean recoveredAsDeleted;
     /** Whether an operator has paused deliveries. */
     private boolean paused;
     /** Whether deliveries are paused by an operator or because too many redeliveries are delayed. */
@@ -282,6 +286,8 @@ public final class Queue implements QueueContext {
         loop.assertCurrent();
         assert ready.size() == 0 : "a message was enqueued before recovery";
         journaled.restore(messages);
+        dequeue.deadLetterBacklog().restore(messages.deadLetters());
+        recoveredAsDeleted = messages.isQueueDeleted();
         pager.restoreCharges(messages.takeCharges());
         for (int level = 0; level < ready.levels(); level++) {
             PagedIndex index = messages.level(level);
@@ -342,6 +348,11 @@ public final class Queue implements QueueContext {
     /** Starts the queue's timers and enforces its limits. */
     public void start() {
         loop.assertCurrent();
+        dequeue.deadLetterBacklog().start();
+        if (recoveredAsDeleted) {
+            remove();
+            return;
+        }
         markUsed();
         // A recovered queue may exceed its limits: they may be lower now, unrecorded drops are back, and unsettled
         // messages are ready again. Trim before clients connect, so that the result depends only on the journal.
@@ -483,11 +494,12 @@ public final class Queue implements QueueContext {
         expiry.trackPaged();
     }
 
-    /** Resumes expiry and dispatch. */
+    /** Resumes eviction, expiry and dispatch. */
     public void onDeadLettersUnblocked() {
         loop.assertCurrent();
         dequeue.deadLetterBacklog().resume();
         if (!removed) {
+            overflow.dropOverflow();
             expiry.trackPaged();
             dispatcher.serveGets();
             dispatcher.dispatch();
@@ -559,6 +571,11 @@ public final class Queue implements QueueContext {
         return removed ? null : overflow.promise(messages);
     }
 
+    /** See {@link OverflowPolicyHandler#awaitCapacity}. */
+    public void awaitCapacity(int bodyBytes, Runnable waiter) {
+        overflow.awaitCapacity(bodyBytes, waiter);
+    }
+
     /** Cancels a {@link #promise}. */
     public void withdraw(List<CommittedMessage> messages) {
         loop.assertCurrent();
@@ -612,7 +629,7 @@ public final class Queue implements QueueContext {
             throttle.release();
         }
         if (delete || !consumers.hasLocal() && consumer.isLocal() && options.autoDelete() && hadConsumers) {
-            removeNow();
+            remove();
             return;
         }
         if (links != null) {
@@ -721,6 +738,7 @@ public final class Queue implements QueueContext {
         long oldest = OldestMessageAge.oldestKnownMillis(ready);
         return new QueueStatistics(
                 ready.size(), ready.sizeBytes(), unsettled(), unsettledBytes(), delayed(), delayedBytes(),
+                deadLetterBacklog() + deadLetters.blockedDeadLetters(),
                 residentMessages(), residentBytes(), consumers.size(),
                 oldest == Long.MAX_VALUE ? -1 : Math.max(0, loop.currentTimeMillis() - oldest), paused,
                 rates.sample(loop.nanoTime()), rates.enqueued(), dequeue.removals());
@@ -790,28 +808,12 @@ public final class Queue implements QueueContext {
         if (ifEmpty && ready.size() + delayed() > 0) {
             return new BrokerError.NotEmpty(name, virtualHost);
         }
-        removeNow();
+        remove();
         return null;
-    }
-
-    /**
-     * Runs an action that may delete the queue after its pending dead letters are in the journal. Otherwise a crash
-     * after the deletion would lose them.
-     */
-    public void afterDeadLetters(Runnable action) {
-        if (durable && !removed) {
-            dequeue.deadLetterBacklog().flush(action);
-        } else {
-            action.run();
-        }
     }
 
     @Override
     public void remove() {
-        afterDeadLetters(this::removeNow);
-    }
-
-    private void removeNow() {
         loop.assertCurrent();
         if (removed) {
             return;
@@ -881,6 +883,30 @@ public final class Queue implements QueueContext {
         return journaled.completeDeadLetter(position);
     }
 
+    /** See {@link DequeueHandler#recordDeadLetter}. */
+    public void recordDeadLetter(long position, Completion completion) {
+        dequeue.recordDeadLetter(position, completion);
+    }
+
+    /** See {@link JournaledMessages#markDeadLetters}. */
+    public void recordDeadLetters(Consumer<QueueUpdateRecord> out) {
+        journaled.markDeadLetters(id, out);
+    }
+
+    public boolean hasJournaledDeadLetters() {
+        return journaled.hasDurableDeadLetters();
+    }
+
+    public boolean needsTombstone() {
+        return removed || recoveredAsDeleted;
+    }
+
+    /** Returns the record that deletes the queue but keeps its pending dead letters recoverable. */
+    public TopologyRecord tombstone() {
+        return new TopologyRecord.QueueDeclared(
+                virtualHost, id, name, false, spec.exclusive(), spec.autoDelete(), null, spec.arguments());
+    }
+
     // ---- links to other brokers
 
     public boolean hasLinks() {
@@ -897,6 +923,7 @@ public final class Queue implements QueueContext {
 
     @Override
     public void onDemandChanged() {
+        overflow.onLengthChanged();
         if (links != null) {
             links.demand().onChanged();
         }
@@ -911,10 +938,12 @@ public final class Queue implements QueueContext {
 
     // ---- checkpoints and compaction
 
-    /** Returns the state to checkpoint; null if the queue is not journaled or was deleted. */
+    /** Returns the state to checkpoint; null if the queue has nothing to recover. */
     public QueueSnapshot snapshot() {
         loop.assertCurrent();
-        return durable && !removed ? QueueSnapshot.of(id, journaled, scheduled.journaled()) : null;
+        return durable && (!removed || hasJournaledDeadLetters())
+                ? QueueSnapshot.of(id, journaled, scheduled.journaled())
+                : null;
     }
 
     /** Reports the positions of its messages in {@code [lowest, highest]} that {@code candidate} accepts. */

@@ -11,5 +11,6 @@ import java.util.Map;
  */
 public record QueueStatistics(
         int readyMessages, long readyBytes, int unsettledMessages, long unsettledBytes, int delayedMessages,
-        long delayedBytes, int residentMessages, long residentBytes, int consumers, long oldestMillis, boolean paused,
+        long delayedBytes, int pendingDeadLetters,
+        int residentMessages, long residentBytes, int consumers, long oldestMillis, boolean paused,
         MessageRates rates, long enqueuedMessages, Map<RemovalReason, Long> removedMessages) {}

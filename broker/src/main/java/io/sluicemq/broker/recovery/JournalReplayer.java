@@ -226,7 +226,10 @@ public final class JournalReplayer implements JournalReplayVisitor {
         switch (record) {
             case TopologyRecord.QueueDeclared declared -> {
                 highestQueueId = Math.max(highestQueueId, declared.id());
-                if (!queues.containsKey(declared.id())) {
+                if (declared.isTombstone()) {
+                    queues.putIfAbsent(declared.id(), queue(declared));
+                    host(declared.host()).addTombstone(queues.get(declared.id()));
+                } else if (!queues.containsKey(declared.id())) {
                     // The deletion of an older queue with this name may not have reached the journal.
                     RecoveredQueue older = host(declared.host()).named(declared.name());
                     if (older != null && older.id() > declared.id()) {
@@ -256,7 +259,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
 
     private static RecoveredQueue queue(TopologyRecord.QueueDeclared declared) throws MalformedRecordException {
         QueueSpec spec = new QueueSpec(
-                declared.name(), declared.durable(), declared.exclusive(), declared.autoDelete(),
+                declared.name(), true, declared.exclusive(), declared.autoDelete(),
                 declared.arguments());
         try {
             QueueOptions options = QueueOptions.parse(spec, declared.host(), RecoveredQueue.NO_FILTER_YET);

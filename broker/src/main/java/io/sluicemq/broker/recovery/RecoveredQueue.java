@@ -22,4 +22,10 @@ public record RecoveredQueue(
                     "recovered queue '" + spec.name() + "' has unsupported arguments: " + e.error(), e);
         }
     }
+
+    /** Returns the definition as the journal stores it: a tombstone is not durable. */
+    QueueSpec recordedSpec() {
+        return new QueueSpec(
+                spec.name(), !messages.isQueueDeleted(), spec.exclusive(), spec.autoDelete(), spec.arguments());
+    }
 }

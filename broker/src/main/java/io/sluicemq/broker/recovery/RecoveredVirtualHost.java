@@ -16,6 +16,7 @@ public final class RecoveredVirtualHost {
 
     private final Map<String, ExchangeDeclared> exchanges = new LinkedHashMap<>();
     private final Map<String, RecoveredQueue> queues = new LinkedHashMap<>();
+    private final Map<Long, RecoveredQueue> tombstones = new LinkedHashMap<>();
     private final Map<BindingKey, Bound> bindings = new LinkedHashMap<>();
 
     void declared(ExchangeDeclared exchange) {
@@ -32,6 +33,18 @@ public final class RecoveredVirtualHost {
 
     void deleted(RecoveredQueue queue) {
         queues.remove(queue.spec().name(), queue);
+        tombstones.remove(queue.id());
+    }
+
+    void addTombstone(RecoveredQueue queue) {
+        deleted(queue);
+        queue.messages().onQueueDeleted();
+        tombstones.put(queue.id(), queue);
+    }
+
+    /** Returns the deleted queues that had pending dead letters. */
+    public Collection<RecoveredQueue> tombstones() {
+        return tombstones.values();
     }
 
     /** Returns the named queue, or null. */

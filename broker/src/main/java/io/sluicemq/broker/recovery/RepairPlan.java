@@ -70,7 +70,7 @@ public final class RepairPlan {
         long[] transactionQueue = {orphans.highestQueueId() + 1};
         for (RecoveredQueue queue : replayer.queues()) {
             if (orphans.queueIds.remove(queue.id()) && !orphans.copies.isEmpty()) {
-                declare(queue.host(), queue.id(), queue.spec(), queue.declaredBy()); // must precede the copies
+                declare(queue.host(), queue.id(), queue.recordedSpec(), queue.declaredBy()); // must precede the copies
             }
         }
         orphans.queueIds.forEach(id -> declareNew(host, id, "queue-", "the declaration of their queue is lost"));
@@ -112,7 +112,7 @@ public final class RepairPlan {
                 }
             });
             if (positions.getCount() > 0) {
-                declare(queue.host(), queue.id(), queue.spec(), queue.declaredBy()); // must precede the removals
+                declare(queue.host(), queue.id(), queue.recordedSpec(), queue.declaredBy()); // must precede the removals
             }
             report(queue, positions);
         }

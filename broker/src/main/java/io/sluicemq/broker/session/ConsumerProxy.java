@@ -42,14 +42,9 @@ final class ConsumerProxy implements ConsumerHandle {
         return null;
     }
 
-    private void runCancellation(Runnable cancel) {
-        Queue queue = proxy.queue();
-        proxy.run(session.loop(), queue.options().autoDelete() ? () -> queue.afterDeadLetters(cancel) : cancel);
-    }
-
     private void revoke(String reason) {
         session.removeConsumer(this);
-        runCancellation(() -> {
+        proxy.run(session.loop(), () -> {
             if (proxy.queue().revoke(consumer)) {
                 proxy.queue().loop().send(session.loop(), () -> target.onAccessRevoked(reason));
             }
@@ -60,7 +55,7 @@ final class ConsumerProxy implements ConsumerHandle {
     public void cancel(Callback<Void> callback) {
         session.removeConsumer(this);
         CrossLoopCallback<Void> response = new CrossLoopCallback<>(session.loop(), callback);
-        runCancellation(() -> {
+        proxy.run(session.loop(), () -> {
             Queue queue = proxy.queue();
             queue.cancel(consumer);
             if (queue.isRemoved()) {

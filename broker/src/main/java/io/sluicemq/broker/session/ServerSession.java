@@ -44,6 +44,7 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.ExchangeSpec;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.transaction.LocalTransaction;
 import io.sluicemq.broker.transaction.SessionTransactions;
@@ -447,7 +448,7 @@ public final class ServerSession
         QueueProxy proxy = accessibleQueue(name, callback);
         if (proxy != null) {
             CrossLoopCallback<Long> response = crossLoop(callback);
-            proxy.run(context.loop, () -> proxy.queue().afterDeadLetters(() -> {
+            proxy.run(context.loop, () -> {
                 Queue queue = proxy.queue();
                 long messages = queue.ready();
                 BrokerError error = queue.removeIf(ifUnused, ifEmpty);
@@ -457,7 +458,7 @@ public final class ServerSession
                     proxy.whenDurable(CompletionParticipant.Command.DELETE,
                             () -> host.respondAfterRemoval(queue.loop(), response, messages));
                 }
-            }));
+            });
         }
     }
 
@@ -551,7 +552,7 @@ public final class ServerSession
         if (producer.credit() != null) {
             throw new IllegalStateException(producer.description() + " already has a credit reservation");
         }
-        host.creditReservations(1);
+        host.addRouteWatchers(1);
         CreditReservation credit = new CreditReservation(
                 this, registry.credits(), exchange, routingKey, producer, target);
         credits.add(credit);
@@ -561,7 +562,7 @@ public final class ServerSession
 
     @Override
     public void closed(CreditReservation credit) {
-        host.creditReservations(-1);
+        host.addRouteWatchers(-1);
         credits.remove(credit);
     }
 

@@ -5,6 +5,7 @@ import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.BrokerSession.Transaction;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
@@ -22,6 +23,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
+import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -466,25 +468,29 @@ public final class LocalTransaction implements Transaction {
                     published.add(publish.toCommitEntry(here.loop.currentTimeMillis()));
                 }
             }
-            QueueUpdateRecord accepted = new QueueUpdateRecord();
+            QueueUpdateRecord settled = new QueueUpdateRecord();
             for (PendingSettlement settlement : acks) {
                 for (Delivery delivery : settlement.deliveries()) {
                     if (isJournaledAccept(delivery, settlement.outcome())) {
                         QueueEntry entry = (QueueEntry) delivery.origin();
-                        accepted.removed(entry.queueId(), entry.position());
+                        settled.removed(entry.queueId(), entry.position());
+                    } else if (settlement.outcome() == Delivery.Outcome.REJECTED
+                            && delivery.origin() instanceof QueueEntry entry && entry.isJournaled()) {
+                        settled.failed(
+                                entry.queueId(), entry.position(), DeadLetterMark.encode(DeadLetterEvent.Reason.REJECTED));
                     }
                 }
             }
-            if (published.isEmpty() && accepted.isEmpty()) {
+            if (published.isEmpty() && settled.isEmpty()) {
                 return true;
             }
-            if (!journal.fits(published, accepted)) {
+            if (!journal.fits(published, settled)) {
                 reject(new BrokerError.LimitReached(
                         "bytes in the record of a transaction", "commit", session.host().name(),
                         journal.maxRecordBytes()));
                 return false;
             }
-            long position = journal.commit(published, accepted);
+            long position = journal.commit(published, settled);
             if (position == BrokerJournal.NONE) {
                 return false;
             }
@@ -531,6 +537,10 @@ public final class LocalTransaction implements Transaction {
                     if (here.journal() != null && isJournaledAccept(delivery, settlement.outcome())) {
                         ((QueueEntry) delivery.origin()).settleCommitted(here.loop);
                     } else {
+                        if (settlement.outcome() == Delivery.Outcome.REJECTED
+                                && delivery.origin() instanceof QueueEntry entry) {
+                            entry.markCommitted();
+                        }
                         done.addPending();
                         delivery.settle(settlement.outcome(), done);
                     }

@@ -554,15 +554,8 @@ public final class TopologyWriter {
         }
         List<QueueProxy> restored = new ArrayList<>();
         for (RecoveredQueue each : recovered.queues()) {
-            LoopContext context = contexts[nextLoop];
-            nextLoop = (nextLoop + 1) % contexts.length;
-            Queue queue = new Queue(
-                    each.spec(), each.optionsWith(host.filters()), host.name(), null, context.loop,
-                    host.effects(context.loop.index()),
-                    host.newAccount(each.spec(), context.loop));
-            queue.deadLetterSettings(host.deadLetterSettings(each.spec()));
-            queue.enableJournaling(each.id());
-            QueueProxy proxy = new QueueProxy(queue, context, each.declaredBy());
+            QueueProxy proxy = recreate(each);
+            Queue queue = proxy.queue();
             if (table.addQueue(queue.name(), proxy) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 restored.add(proxy);
@@ -596,15 +589,32 @@ public final class TopologyWriter {
                 proxy.restore(each.messages());
             });
         }
+        for (RecoveredQueue each : recovered.tombstones()) {
+            QueueProxy proxy = recreate(each);
+            restored.add(proxy);
+            proxy.home().loop.execute(() -> proxy.restore(each.messages()));
+        }
         int exchangeCount = exchanges;
         int bindingCount = bindings;
         home.loop.execute(() -> {
-            home.counters.queues += recovered.queues().size();
+            home.counters.queues += restored.size();
             home.counters.exchanges += exchangeCount;
             home.counters.bindings += bindingCount;
             host.slowConsumerSettings().restored(published.get());
         });
         return restored;
+    }
+
+    private QueueProxy recreate(RecoveredQueue each) {
+        LoopContext context = contexts[nextLoop];
+        nextLoop = (nextLoop + 1) % contexts.length;
+        Queue queue = new Queue(
+                each.spec(), each.optionsWith(host.filters()), host.name(), null, context.loop,
+                host.effects(context.loop.index()),
+                host.newAccount(each.spec(), context.loop));
+        queue.deadLetterSettings(host.deadLetterSettings(each.spec()));
+        queue.enableJournaling(each.id());
+        return new QueueProxy(queue, context, each.declaredBy());
     }
 
     /** Removes a deleted queue from the table, unless a new queue already has its name. */
@@ -625,7 +635,7 @@ public final class TopologyWriter {
                 home.loop.send(owner.context().loop, () -> owner.removeOwnedQueue(listed));
             }
             if (host.isDeadLetterAddress(queue.name())) {
-                // Without its target, a dead letter would be dropped.
+                // Without its target, a dead letter would be held indefinitely.
                 home.loop.execute(host::createAllDeadLetterQueues);
             }
         }

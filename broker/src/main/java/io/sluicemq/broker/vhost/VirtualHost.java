@@ -61,7 +61,7 @@ public final class VirtualHost implements RoutingView {
     private final VirtualHostQueueServices[] effects;
     private final LoopContext[] contexts;
     private final CreditRegistry[] credits;
-    private final ConcurrentCounter creditReservations = new ConcurrentCounter();
+    private final ConcurrentCounter routeWatchers = new ConcurrentCounter();
     private boolean routeUpdateScheduled;
     private final BrokerConfig config;
     /** Topology changes waiting for journal capacity, in order. */
@@ -223,22 +223,31 @@ public final class VirtualHost implements RoutingView {
 
     // ---- credit
 
-    /** Counts an opened (1) or closed (-1) reservation. Call from any loop, before its first route lookup. */
-    public void creditReservations(int delta) {
-        creditReservations.add(delta);
+    /** Counts credit reservations and queues that hold dead letters. Call from any loop, before a route lookup. */
+    public void addRouteWatchers(int delta) {
+        routeWatchers.add(delta);
     }
 
-    /** Makes credit reservations follow the new routing table. Call on the topology's loop. */
+    /** Makes the route watchers follow the new routing table. Call on the topology's loop. */
     void routesChanged() {
         topologyListeners.forEach(TopologyListener::onRoutesChanged);
-        if (creditReservations.sum() > 0 && !routeUpdateScheduled) {
+        if (routeWatchers.sum() > 0 && !routeUpdateScheduled) {
             routeUpdateScheduled = true;
             home.loop.atIterationEnd(() -> {
                 routeUpdateScheduled = false;
                 for (LoopContext context : contexts) {
                     home.loop.send(context.loop, () -> credits[context.loop.index()].routesChanged(this));
                 }
+                retryDeadLetters(home.loop);
             });
+        }
+    }
+
+    private void retryDeadLetters(Loop here) {
+        if (routeWatchers.sum() > 0) {
+            for (LoopContext context : contexts) {
+                here.send(context.loop, effects[context.loop.index()]::retryDeadLetters);
+            }
         }
     }
 
@@ -382,7 +391,10 @@ public final class VirtualHost implements RoutingView {
             });
         }
         for (LoopContext context : contexts) {
-            home.loop.send(context.loop, () -> applied.get(context.loop.index()).complete(null));
+            home.loop.send(context.loop, () -> {
+                retryDeadLetters(context.loop);
+                applied.get(context.loop.index()).complete(null);
+            });
         }
     }
 

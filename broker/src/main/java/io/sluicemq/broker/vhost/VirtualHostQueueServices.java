@@ -54,7 +54,7 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
     VirtualHostQueueServices(VirtualHost host, LoopContext context) {
         this.host = host;
         this.context = context;
-        this.deadLetters = new DeadLetterPublisher(host, context);
+        this.deadLetters = new DeadLetterPublisher(host, context, host::addRouteWatchers);
         context.journalBackpressure.addCapacityListener(this::onJournalCapacity);
     }
 
@@ -62,6 +62,10 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
         deadLetters.onJournalCapacity();
         awaitingJournal.forEach(context.loop::execute);
         awaitingJournal.clear();
+    }
+
+    void retryDeadLetters() {
+        deadLetters.retryHeld();
     }
 
     public AdmissionController admission() {
@@ -74,13 +78,22 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
         context.queues.remove(queue);
         context.memory.holders().onRemoved(queue);
         context.periodicTasks.cancel(queue);
+        if (queue.hasJournaledDeadLetters()) {
+            queue.recordDeadLetters(context.journal()::append);
+            context.journal().append(queue.tombstone());
+        } else {
+            deleteFromJournal(queue);
+        }
+        host.queueRemoved(context.loop, queue);
+    }
+
+    private void deleteFromJournal(Queue queue) {
         if (queue.id() != 0) {
             context.queuesById.remove(queue.id());
         }
         if (queue.isJournaled()) {
             context.journal().append(new TopologyRecord.QueueDeleted(queue.id()));
         }
-        host.queueRemoved(context.loop, queue);
     }
 
     @Override
@@ -266,9 +279,9 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
 
         @Override
         public void deadLetter(
-                Message message, DeadLetterEvent.Reason reason, long position, int share,
+                Message message, DeadLetterEvent.Reason reason, String description, long position, int share,
                 Completion completion) {
-            deadLetters.send(queue, message, reason, position, share, completion);
+            deadLetters.send(queue, message, reason, description, position, share, completion);
         }
 
         @Override
@@ -303,6 +316,13 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
         @Override
         public void recordRemoval(long position, int share, Completion completion) {
             context.journal().removed(queue.id(), position, share, completion);
+            if (hasTombstone() && !queue.hasJournaledDeadLetters()) {
+                deleteFromJournal(queue);
+            }
+        }
+
+        private boolean hasTombstone() {
+            return queue.isRemoved() && context.queuesById.containsKey(queue.id());
         }
 
         @Override

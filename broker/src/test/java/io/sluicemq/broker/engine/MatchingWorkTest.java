@@ -142,6 +142,22 @@ class MatchingWorkTest {
     }
 
     @Test
+    void shouldHoldADeadLetterWhoseRoutingExceedsTheLimit() {
+        client.declares("costly", Map.of());
+        client.declares("dead", Map.of());
+        Map.of("costly", "#.a.".repeat(60) + "#", "dead", "#").forEach((queue, key) -> client.<Void>asks(reply ->
+                client.client.bind(new BrokerSession.BindingSpec("amq.topic", queue, false, key, Map.of()), reply)));
+        client.declares("q", Map.of("x-max-length", 0, "x-dead-letter-exchange", "amq.topic",
+                "x-dead-letter-routing-key", "a.".repeat(50_000)));
+        client.publishesConfirmed(message("", "q", "m0")).result();
+        assertThat(client.depth("dead")).isZero();
+
+        client.<Long>asks(reply -> client.client.deleteQueue("costly", false, false, reply)).result();
+
+        assertThat(client.depth("dead")).isOne();
+    }
+
+    @Test
     void shouldDeliverAllDeadLettersThatAreExpensiveToRoute() {
         client.declares("dead", Map.of());
         client.<Void>asks(reply -> client.client.bind(

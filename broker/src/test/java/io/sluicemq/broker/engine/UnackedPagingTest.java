@@ -268,7 +268,7 @@ class UnackedPagingTest {
     }
 
     @Test
-    void shouldJournalDeadLettersBeforeDeletingTheirQueue() {
+    void shouldRecoverDeadLettersThatWaitForTheJournalWhenTheirQueueIsDeleted() {
         publish(true);
         TestConsumer consumer = hold("q");
         broker.pauseDisk();
@@ -277,9 +277,8 @@ class UnackedPagingTest {
         for (int i = 0; i < 10; i++) {
             broker.stepWriter();
         }
-        assertThat(deleted.done).isFalse();
+        assertThat(client.depth("dead")).isLessThan(COUNT);
 
-        broker.resumeDisk();
         deleted.result();
         broker = broker.crashAndReopen();
         client = broker.connect(1);

@@ -53,6 +53,7 @@ final class ResourceDescription {
         out.field("Unacknowledged", json -> json.path("messages_unacknowledged").asLong() + ", "
                 + CellFormat.bytes("message_bytes_unacknowledged").apply(json), queue);
         out.field("Delayed", CellFormat.text("messages_delayed"), queue);
+        out.field("Dead letters", CellFormat.text("messages_dlx"), queue);
         out.field("In memory", json -> json.path("messages_ram").asLong() + ", "
                 + CellFormat.bytes("memory").apply(json), queue);
         out.field("Paged out", CellFormat.text("messages_in_log_only"), queue);

@@ -318,11 +318,12 @@ final class BrokerMetrics {
         return List.of(
                 gauge("sluicemq_queues_aggregated", "Number of queues aggregated under the label `(others)`.",
                         single(data -> data.queues().others().size())),
-                gauge("sluicemq_queue_messages", "Messages in the queue, by state: `ready`, `unsettled` or `delayed`.",
+                gauge("sluicemq_queue_messages", "Messages in the queue, by state: `ready`, `unsettled`, `delayed` or `dead-lettering`.",
                         (data, points) -> {
                             byState(data, points, "ready", QueueView::readyMessages);
                             byState(data, points, "unsettled", QueueView::unsettledMessages);
                             byState(data, points, "delayed", QueueView::delayedMessages);
+                            byState(data, points, "dead-lettering", QueueView::pendingDeadLetters);
                         }).by("virtual_host", "queue", "state"),
                 gauge("sluicemq_queue_bytes", "Size of the queue's messages, including paged-out ones, by state.",
                         (data, points) -> {

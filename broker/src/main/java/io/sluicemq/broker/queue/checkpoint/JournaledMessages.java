@@ -1,6 +1,9 @@
 package io.sluicemq.broker.queue.checkpoint;
 
+import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.journal.DeadLetterMark;
+import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
@@ -9,6 +12,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
@@ -22,11 +26,14 @@ import java.util.function.LongUnaryOperator;
 public final class JournaledMessages {
 
     private static final long NONE_ACQUIRED = Long.MIN_VALUE;
+    private static final int MARK_RECORD_BYTES = 512;
 
     private final ReadyMessages ready;
     private final UnackedMessages unsettled;
     /** Messages whose dead-lettered copies are not yet journaled, by their position at removal. */
     private final Map<Long, PendingDeadLetter> deadLetters = new LinkedHashMap<>(0);
+
+    private int durableDeadLetters;
     /** Messages up to this position may have been delivered. */
     private long deliveredUpTo = QueueEntry.NOT_JOURNALED;
 
@@ -49,12 +56,17 @@ public final class JournaledMessages {
         final long expiresAtMillis;
         /** Transient records are excluded from checkpoints. */
         final boolean isTransient;
+
+        final DeadLetterEvent.Reason reason;
+        /** Whether it has a {@link DeadLetterMark}; otherwise recovery returns it to the queue. */
+        boolean marked;
         /** Changed by compaction. */
         long position;
 
         PendingDeadLetter(
                 int level, long position, boolean isTransient, int share, int headerBytes, int bodyBytes,
-                long expiresAtMillis) {
+                long expiresAtMillis, DeadLetterEvent.Reason reason) {
+            this.reason = reason;
             this.level = level;
             this.position = position;
             this.isTransient = isTransient;
@@ -159,12 +171,45 @@ public final class JournaledMessages {
 
     /** Keeps a message recoverable from this queue until {@link #completeDeadLetter} is called. */
     public void addDeadLetter(
-            int level, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
+            DeadLetterEvent.Reason reason, int level, long location, int share, int headerBytes, int bodyBytes,
+            long expiresAtMillis) {
         if (location != QueueEntry.NOT_JOURNALED) {
             long position = PagedIndex.position(location);
-            deadLetters.putIfAbsent(position, new PendingDeadLetter(
-                    level, position, PagedIndex.isTransient(location), share, headerBytes, bodyBytes, expiresAtMillis));
+            PendingDeadLetter added = new PendingDeadLetter(level, position, PagedIndex.isTransient(location), share,
+                    headerBytes, bodyBytes, expiresAtMillis, reason);
+            if (deadLetters.putIfAbsent(position, added) == null && !added.isTransient) {
+                durableDeadLetters++;
+            }
         }
+    }
+
+    public boolean hasDurableDeadLetters() {
+        return durableDeadLetters > 0;
+    }
+
+    /** Marks a dead letter that is still pending, and passes its current position and new mark to {@code journal}. */
+    public void markDeadLetter(long position, BiConsumer<Long, Integer> journal) {
+        PendingDeadLetter found = deadLetters.get(position);
+        if (found != null && !found.marked) {
+            found.marked = true;
+            journal.accept(found.position, DeadLetterMark.encode(found.reason));
+        }
+    }
+
+    /** Marks all pending dead letters, and passes the marks to {@code journal} in small records. */
+    public void markDeadLetters(long queueId, Consumer<QueueUpdateRecord> journal) {
+        QueueUpdateRecord marks = new QueueUpdateRecord();
+        for (PendingDeadLetter each : deadLetters.values()) {
+            if (marks.length() > MARK_RECORD_BYTES) {
+                journal.accept(marks);
+                marks = new QueueUpdateRecord();
+            }
+            if (!each.isTransient) {
+                each.marked = true;
+                marks.failed(queueId, each.position, DeadLetterMark.encode(each.reason));
+            }
+        }
+        journal.accept(marks);
     }
 
     /** Returns the current position of the pending dead letter that was removed at {@code position}. */
@@ -176,6 +221,9 @@ public final class JournaledMessages {
     /** Forgets the pending dead letter that was removed at {@code position}; returns its current position. */
     public long completeDeadLetter(long position) {
         PendingDeadLetter found = deadLetters.remove(position);
+        if (found != null && !found.isTransient) {
+            durableDeadLetters--;
+        }
         return found == null ? position : found.position;
     }
 

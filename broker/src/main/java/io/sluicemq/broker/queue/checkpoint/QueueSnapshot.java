@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.checkpoint;
 
+import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.IndexBlockCodec;
 import io.sluicemq.broker.queue.index.PagedIndex;
@@ -99,6 +100,9 @@ public final class QueueSnapshot {
         for (JournaledMessages.PendingDeadLetter each : journaled.deadLetters()) {
             if (each.isTransient) {
                 continue;
+            }
+            if (each.marked) {
+                failed.put(each.position, DeadLetterMark.encode(each.reason));
             }
             open(levels, each.level).residents.add(new ResidentEntry(
                     BEFORE_ALL, each.position, each.share, each.headerBytes, each.bodyBytes, each.expiresAtMillis));

@@ -1,7 +1,9 @@
 package io.sluicemq.broker.queue.checkpoint;
 
+import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -37,6 +39,12 @@ public final class RecoveredMessages {
     private long deliveredUpTo = QueueEntry.NOT_JOURNALED;
     private RecoveredTransfers transfers;
     private Map<Long, MessageCapacityCharge> charges = Map.of();
+    private final Map<Long, DeadLetterEvent.Reason> deadLetterMarks = new HashMap<>(0);
+    private final List<RecoveredDeadLetter> deadLetters = new ArrayList<>(0);
+    private boolean queueDeleted;
+
+    /** A message that had left the queue but had not reached its dead-letter target. */
+    public record RecoveredDeadLetter(ScheduledMessage entry, DeadLetterEvent.Reason reason) {}
 
     public RecoveredMessages(QueueOptions options) {
         this.options = options;
@@ -87,7 +95,25 @@ public final class RecoveredMessages {
     }
 
     public void onDeliveryFailed(long position, int deliveries) {
-        failed.put(position, deliveries);
+        DeadLetterEvent.Reason reason = DeadLetterMark.decode(deliveries);
+        if (reason == null) {
+            failed.put(position, deliveries);
+        } else {
+            deadLetterMarks.put(position, reason);
+        }
+    }
+
+    /** Limits recovery to the queue's pending dead letters. */
+    public void onQueueDeleted() {
+        queueDeleted = true;
+    }
+
+    public boolean isQueueDeleted() {
+        return queueDeleted;
+    }
+
+    public List<RecoveredDeadLetter> deadLetters() {
+        return deadLetters;
     }
 
     /** Returns the queue id of the checkpoint section at the buffer's position. */
@@ -151,25 +177,36 @@ public final class RecoveredMessages {
 
     /** Applies removals and moves and drops duplicates. {@code moves} is negative for an unmoved record. */
     public void finish(LongUnaryOperator moves, boolean anyMoves, RecordRetainer out) {
-        if (transfers != null) {
+        if (queueDeleted) {
+            transfers = null;
+        } else if (transfers != null) {
             finishTransfers(moves);
         }
         LongHashSet duplicates = new LongHashSet();
         possibleDuplicates.forEachLong(position -> duplicates.add(finalPosition(position, moves)));
         Map<Long, Integer> stillFailed = new HashMap<>();
+        Map<Long, DeadLetterEvent.Reason> marks = new HashMap<>();
+        deadLetterMarks.forEach((position, reason) -> marks.put(finalPosition(position, moves), reason));
         LongHashSet seen = new LongHashSet();
         for (int level = 0; level < levels.length; level++) {
             PagedIndex found = levels[level];
             if (found == null) {
                 continue;
             }
-            boolean unchanged = removed.isEmpty() && !anyMoves && duplicates.isEmpty();
+            boolean unchanged = removed.isEmpty() && !anyMoves && duplicates.isEmpty()
+                    && marks.isEmpty() && !queueDeleted;
             PagedIndex remaining = unchanged ? found : new PagedIndex();
             int[] count = expiring;
             int priority = level;
             found.forEach((position, share, headerBytes, bodyBytes, expires, message) -> {
                 long at = unchanged ? position : finalPosition(position, moves);
                 if (at == MISSING || duplicates.contains(at) && !seen.add(at)) {
+                    return;
+                }
+                if (queueDeleted || !marks.isEmpty() && marks.containsKey(at)) {
+                    addDeadLetter(
+                            new ScheduledMessage(priority, at, share, headerBytes, bodyBytes, expires, 0, null, null),
+                            marks.get(at), out);
                     return;
                 }
                 out.retain(at, share);
@@ -190,6 +227,11 @@ public final class RecoveredMessages {
         for (ScheduledMessage entry : scheduled) {
             long at = finalPosition(entry.location, moves);
             if (at != MISSING && (!duplicates.contains(at) || seen.add(at))) {
+                if (queueDeleted || marks.containsKey(at)) {
+                    entry.location = at;
+                    addDeadLetter(entry, marks.get(at), out);
+                    continue;
+                }
                 out.retain(at, entry.share);
                 if (at != entry.location && entry.location <= deliveredUpTo) {
                     stillFailed.put(at, 0);
@@ -201,11 +243,19 @@ public final class RecoveredMessages {
         scheduled = stillScheduled;
         failed.forEach((position, deliveries) -> {
             long at = finalPosition(position, moves);
-            if (at != MISSING) {
+            if (at != MISSING && !marks.containsKey(at)) {
                 stillFailed.merge(at, deliveries, Math::max);
             }
         });
         failed = stillFailed;
+    }
+
+    /** @param reason null for a message that was deleted with its queue */
+    private void addDeadLetter(ScheduledMessage entry, DeadLetterEvent.Reason reason, RecordRetainer out) {
+        if (reason != null) {
+            out.retain(entry.location, entry.share);
+            deadLetters.add(new RecoveredDeadLetter(entry, reason));
+        }
     }
 
     private long finalPosition(long position, LongUnaryOperator moves) {
@@ -226,6 +276,7 @@ public final class RecoveredMessages {
     public void forEachPosition(LongConsumer action) {
         forEachReady((position, share, headerBytes, bodyBytes, expires, message) -> action.accept(position));
         scheduled.forEach(entry -> action.accept(entry.location));
+        deadLetters.forEach(each -> action.accept(each.entry.location));
     }
 
     public interface ChargeLookup {
@@ -243,6 +294,7 @@ public final class RecoveredMessages {
             }
         });
         scheduled.forEach(entry -> entry.charge = lookup.chargeOf(entry.location, entry.sizeBytes()));
+        deadLetters.forEach(each -> each.entry.charge = lookup.chargeOf(each.entry.location, each.entry.sizeBytes()));
     }
 
     /** Removes and returns the charges of the ready messages, by position. */
@@ -281,7 +333,7 @@ public final class RecoveredMessages {
     }
 
     public long size() {
-        long count = scheduled.size();
+        long count = (long) scheduled.size() + deadLetters.size();
         for (PagedIndex index : levels) {
             count += index == null ? 0 : index.size();
         }

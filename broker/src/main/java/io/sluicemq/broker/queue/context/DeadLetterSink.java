@@ -10,17 +10,18 @@ public interface DeadLetterSink {
     /**
      * Republishes a message to the dead-letter exchange, and only then records its removal from the queue.
      *
+     * @param description a linked broker's reason for refusing the message, or null
      * @param position the original's journal position; negative if it has none
      * @param completion has one obligation met when the move is durable; may be null
      */
     void deadLetter(
-            Message message, DeadLetterEvent.Reason reason, long position, int share,
+            Message message, DeadLetterEvent.Reason reason, String description, long position, int share,
             Completion completion);
 
     /** Returns whether dead letters are waiting for capacity, so that deferrable ones should not be created. */
     boolean hasBlockedDeadLetters();
 
-    /** Returns the number of dead letters waiting for capacity. */
+    /** Returns the number of dead letters waiting for a target or its capacity. */
     int blockedDeadLetters();
 
     /** Returns the size of the dead letters waiting in memory for address or journal capacity. */

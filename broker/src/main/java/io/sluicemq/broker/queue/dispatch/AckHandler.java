@@ -82,8 +82,8 @@ public final class AckHandler {
         unacked.remove(entry);
         queue.metrics().addCounts(0, 0, -1);
         if (queue.isRemoved()) {
-            // The queue's deletion record may not be durable yet.
-            dequeue.remove(entry, RemovalReason.QUEUE_DELETED, true, completion);
+            // The queue's deletion record may not be durable yet. It does not cover a committed rejection.
+            dequeue.remove(entry, RemovalReason.QUEUE_DELETED, !committed || outcome == Outcome.ACCEPTED, completion);
             return false;
         }
         boolean acquiredBefore = entry.acquiredBefore();

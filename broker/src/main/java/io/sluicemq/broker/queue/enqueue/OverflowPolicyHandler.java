@@ -16,15 +16,18 @@ import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.DequeueHandler;
 import io.sluicemq.broker.queue.pending.PendingMessages;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 
 /**
  * Enforces a queue's length limit and the {@code ring} policy of its address, by rejecting new messages or dropping the
  * oldest ready messages of the lowest priority. Scheduled messages count towards rejection but are never dropped.
  * Unsettled messages neither count towards the length limit nor are dropped.
  *
- * <p>A dropping queue exceeds its limit only while its head is being paged in for dead-lettering, or while drops are
- * deferred to the next loop iteration. In the latter case each new message evicts its own size.
+ * <p>A dropping queue exceeds its limit only while its head is being paged in for dead-lettering, while its backlog of
+ * at-least-once dead letters is full, or while drops are deferred to the next loop iteration. In the last case
+ * each new message evicts its own size.
  */
 @LoopOwned
 public final class OverflowPolicyHandler {
@@ -42,6 +45,9 @@ public final class OverflowPolicyHandler {
     private final Loop loop;
     private final SlowConsumerDetector slowConsumers;
     private boolean dropScheduled;
+    /** The body bytes that each waiter needs under the length limit; null if there is no waiter. */
+    private Map<Runnable, Integer> capacityWaiters;
+    private boolean wakeupScheduled;
 
     private QueuePager pager;
 
@@ -109,7 +115,36 @@ public final class OverflowPolicyHandler {
     public void withdraw(List<CommittedMessage> messages) {
         if (limit.rejects()) {
             limit.withdraw(messages);
+            onLengthChanged();
         }
+    }
+
+    /** Runs {@code waiter} once when the length limit, which has just rejected a message of this size, admits it. */
+    public void awaitCapacity(int bodyBytes, Runnable waiter) {
+        if (capacityWaiters == null) {
+            capacityWaiters = new LinkedHashMap<>();
+        }
+        capacityWaiters.put(waiter, bodyBytes);
+    }
+
+    public void onLengthChanged() {
+        if (capacityWaiters != null && !wakeupScheduled) {
+            wakeupScheduled = true;
+            loop.atIterationEnd(this::wakeWaiters);
+        }
+    }
+
+    private void wakeWaiters() {
+        wakeupScheduled = false;
+        Map<Runnable, Integer> waiters = capacityWaiters;
+        capacityWaiters = null;
+        waiters.forEach((waiter, bodyBytes) -> {
+            if (rejection(1, bodyBytes) == null) {
+                waiter.run();
+            } else {
+                awaitCapacity(bodyBytes, waiter);
+            }
+        });
     }
 
     /** Drops excess messages after a limit change or recovery. */
@@ -165,10 +200,14 @@ public final class OverflowPolicyHandler {
     /** Drops messages beyond the length limit, unless the overflow policy rejects publishes instead. */
     public void dropOverflow() {
         if (limit.rejects()) {
+            onLengthChanged(); // a scheduled message may have gone directly to a consumer
             return;
         }
         for (int remaining = MAX_DROPS_PER_ITERATION;
                 ready.size() > 0 && limit.isExceededBy(ready.size(), pending.bodyBytes()); remaining--) {
+            if (queue.options().deadLetters(DeadLetterEvent.Reason.MAX_LENGTH) && dequeue.mustDeferEviction()) {
+                return;
+            }
             if (remaining == 0) {
                 scheduleDrop();
                 return;

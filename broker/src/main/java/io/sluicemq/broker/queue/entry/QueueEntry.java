@@ -61,6 +61,8 @@ public final class QueueEntry implements Delivery, Runnable {
     public boolean capacityTransferred;
     /** Consumers it must not be redelivered to, possibly including ended ones; null if none. */
     public QueueConsumer[] refusedBy;
+    /** A linked broker's reason for refusing it, for the dead-letter history; otherwise null. */
+    public String refusal;
 
     /** Null while the message is ready or its redelivery is delayed. */
     public QueueConsumer consumer;
@@ -286,6 +288,16 @@ public final class QueueEntry implements Delivery, Runnable {
 
     public long queueId() {
         return queue.id();
+    }
+
+    /** Whether a committed transaction has accepted or rejected it. */
+    public boolean isCommitted() {
+        return committed;
+    }
+
+    /** Call before the entry is settled as rejected. */
+    public void markCommitted() {
+        committed = true;
     }
 
     /** Accepts a delivery whose commit record is already journaled. {@code loop} is the caller's loop. */

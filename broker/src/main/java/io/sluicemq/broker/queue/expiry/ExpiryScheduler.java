@@ -28,6 +28,7 @@ public final class ExpiryScheduler {
     private PagedMessageExpiry pager;
     private Loop.Timer timer;
     private long timerMillis = QueueEntry.NEVER;
+    private boolean suspended;
 
     public ExpiryScheduler(QueueContext queue, ExpiryIndex index, PendingMessages pending, DequeueHandler dequeue) {
         this.queue = queue;
@@ -70,7 +71,7 @@ public final class ExpiryScheduler {
             index.add(entry);
         }
         long now = loop.currentTimeMillis();
-        if (entry.expiresAtMillis <= now) {
+        if (entry.expiresAtMillis <= now && !mustSuspend()) {
             dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
         } else if (entry.expiresAtMillis < timerMillis) {
             startTimer(entry.expiresAtMillis, now);
@@ -97,12 +98,22 @@ public final class ExpiryScheduler {
 
     /** Sets the timer for the earliest expiry among the paged messages. */
     public void trackPaged() {
-        if (pager != null && pending.hasExpiring()) {
+        if (suspended && !mustSuspend()) {
+            suspended = false;
+            startTimer(loop.currentTimeMillis(), loop.currentTimeMillis());
+        } else if (!suspended && pager != null && pending.hasExpiring()) {
             long next = pager.nextExpiry();
             if (next < timerMillis) {
                 startTimer(next, loop.currentTimeMillis());
             }
         }
+    }
+
+    /** Expired messages stay ready while the backlog is full, because the paged index needs far less memory. */
+    private boolean mustSuspend() {
+        boolean full = dequeue.mustDeferEviction();
+        suspended |= full;
+        return full;
     }
 
     public void stop() {
@@ -126,6 +137,9 @@ public final class ExpiryScheduler {
         long now = loop.currentTimeMillis();
         QueueEntry entry = index.first();
         while (entry != null && entry.expiresAtMillis <= now) {
+            if (mustSuspend()) {
+                return;
+            }
             dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
             entry = index.first();
         }

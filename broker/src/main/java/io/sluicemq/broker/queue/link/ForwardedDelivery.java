@@ -12,11 +12,15 @@ import java.util.Objects;
 /** The connection's copy of a delivery. The entry stays on the queue's loop, which may reclaim it at any time. */
 final class ForwardedDelivery implements LinkDelivery {
 
+    private static final int MAX_REFUSAL_LENGTH = 256;
+
     final QueueEntry entry;
     final List<DeadLetterEvent> deaths;
 
     /** Whether the connection may have sent it. Accessed only on the queue's loop. */
     boolean sent;
+
+    String refusal;
 
     private final LinkConsumer consumer;
     private final Loop clientLoop;
@@ -43,6 +47,12 @@ final class ForwardedDelivery implements LinkDelivery {
     @Override
     public void settle(Outcome outcome, Completion completion) {
         clientLoop.send(entry.queue.loop(), () -> consumer.onSettled(this, outcome, completion));
+    }
+
+    @Override
+    public void setRefusal(String reason) {
+        int[] kept = reason.codePoints().limit(MAX_REFUSAL_LENGTH).toArray();
+        refusal = new String(kept, 0, kept.length);
     }
 
     @Override

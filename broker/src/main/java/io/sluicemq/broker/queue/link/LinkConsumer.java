@@ -156,7 +156,8 @@ public final class LinkConsumer {
     }
 
     private void rejectTooLarge(QueueEntry entry, long bytes, List<DeadLetterEvent> deaths) {
-        Outcome outcome = refused(entry, deaths);
+        Outcome outcome = refused(entry, deaths,
+                "a message of " + bytes + " bytes exceeds the peer's size limit of " + spec.maxMessageBytes() + " bytes");
         entry.releaseMessage();
         entry.settle(outcome);
         if (!closed) {
@@ -231,16 +232,20 @@ public final class LinkConsumer {
         return switch (outcome) {
             case ACCEPTED, FILTERED -> outcome;
             case RELEASED, RETURNED, REQUEUED -> Outcome.RELEASED;
-            case REJECTED -> refused(entry, delivery.deaths);
+            case REJECTED -> refused(entry, delivery.deaths, delivery.refusal);
             case RELEASED_ELSEWHERE, RETURNED_ELSEWHERE, REQUEUED_ELSEWHERE -> skip(entry);
         };
     }
 
     /** A message that dead-lettering has already led back to this queue is skipped, or it would circulate forever. */
-    private Outcome refused(QueueEntry entry, List<DeadLetterEvent> deaths) {
+    private Outcome refused(QueueEntry entry, List<DeadLetterEvent> deaths, String refusal) {
         DeadLetterEvent.Reason reason = DeadLetterEvent.Reason.REJECTED;
         boolean cycle = deaths.stream().anyMatch(each -> each.reason() == reason && each.queue().equals(spec.queue()));
-        return !cycle && links.queue.options().deadLetters(reason) ? Outcome.REJECTED : skip(entry);
+        if (cycle || !links.queue.options().deadLetters(reason)) {
+            return skip(entry);
+        }
+        entry.refusal = refusal;
+        return Outcome.REJECTED;
     }
 
     private Outcome skip(QueueEntry entry) {

@@ -23,6 +23,7 @@ import java.util.function.Function;
  * x-overflow                 drop-head (default), reject-publish, reject-publish-dlx
  * x-dead-letter-exchange     name                        receives expired, rejected and overflowing messages
  * x-dead-letter-routing-key  key                         replaces their routing key; requires the exchange
+ * x-dead-letter-strategy     at-most-once (default), at-least-once
  * x-expiry-address           queue name                  receives expired messages instead
  * x-max-priority             0 to 255                    highest distinct priority
  * x-single-active-consumer   boolean                     delivers to one consumer until it ends
@@ -65,7 +66,8 @@ public record QueueOptions(
         RedeliveryBackoff redelivery,
         boolean noLocal,
         MessageFilter filter,
-        String noLocalIdentity) {
+        String noLocalIdentity,
+        boolean deadLettersAtLeastOnce) {
 
     /** The value of a numeric option that is not set. */
     public static final long NONE = -1;
@@ -98,7 +100,8 @@ public record QueueOptions(
                 deadLetters() ? expiryAddress : settings.expiryAddress(),
                 maxPriority, singleActiveConsumer,
                 effectiveDeliveryLimit(settings), quorum, settings.redelivery(),
-                noLocal, filter, noLocalIdentity);
+                noLocal, filter, noLocalIdentity,
+                deadLettersAtLeastOnce || inheritsTarget || !deadLetters() && settings.expiryAddress() != null);
     }
 
     private long effectiveDeliveryLimit(DeadLetterSettings settings) {
@@ -274,7 +277,8 @@ public record QueueOptions(
                 RedeliveryBackoff.UNSET,
                 in.flag("no-local"),
                 LinkQueueSpec.linkOf(spec) == null ? in.filter("x-filter", filters) : new LinkQueueFilter(),
-                in.identity("x-no-local"));
+                in.identity("x-no-local"),
+                "at-least-once".equals(String.valueOf(spec.arguments().get("x-dead-letter-strategy"))));
     }
 
     private record ArgumentReader(String queue, String virtualHost, Map<String, Object> values) {

@@ -805,7 +805,8 @@ public final class QueuePager implements PagedMessageExpiry {
             dequeue.deadLetter(expired.message, DeadLetterEvent.Reason.EXPIRED, QueueEntry.NOT_JOURNALED, 0,
                     expired.expiresAtMillis, null);
         } else if (deadLetters) {
-            journaled.addDeadLetter(expired.level, expired.location, expired.share, expired.headerBytes,
+            journaled.addDeadLetter(
+                    DeadLetterEvent.Reason.EXPIRED, expired.level, expired.location, expired.share, expired.headerBytes,
                     expired.bodyBytes, expired.expiresAtMillis);
             dequeue.deadLetterBacklog().addExpired(expired.location, expired.share, bytes, expired.charge);
         } else {

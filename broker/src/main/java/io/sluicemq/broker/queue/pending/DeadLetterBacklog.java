@@ -6,12 +6,15 @@ import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageCapacityCharge;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ScheduledMessage;
 import java.io.IOException;
 import java.util.ArrayDeque;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
@@ -36,15 +39,12 @@ public final class DeadLetterBacklog {
      */
     private record WaitingDeadLetter(
             Message message, long location, int share, int sizeBytes, MessageCapacityCharge charge,
-            DeadLetterEvent.Reason reason, Completion completion) {
+            DeadLetterEvent.Reason reason, String description, Completion completion) {
 
         int memoryBytes() {
             return message == null ? Message.OVERHEAD_BYTES : sizeBytes;
         }
     }
-
-    /** An action that waits until {@link #sent} reaches {@code target}. */
-    private record PendingFlush(long target, Runnable action) {}
 
     private final QueueContext queue;
     private final JournaledMessages journaled;
@@ -54,11 +54,10 @@ public final class DeadLetterBacklog {
     private Runnable onProgress;
     private Consumer<IOException> onReadFailed;
     private long memoryBytes;
-    private final ArrayDeque<PendingFlush> flushes = new ArrayDeque<>(0);
-    private long sent;
     /** Whether a task, read or retry is pending. */
     private boolean busy;
-    private boolean reading;
+    /** Whether recovered dead letters wait for their targets to be recovered. */
+    private boolean recovering;
 
     DeadLetterBacklog(QueueContext queue, JournaledMessages journaled, DequeueHandler dequeue) {
         this.queue = queue;
@@ -87,9 +86,12 @@ public final class DeadLetterBacklog {
     }
 
     /** Adds a message or placeholder. Its record, if any, must be registered as a pending dead letter. */
-    void add(Message message, DeadLetterEvent.Reason reason, long location, int share, Completion completion) {
+    void add(
+            Message message, DeadLetterEvent.Reason reason, String description, long location, int share,
+            Completion completion) {
         if (onProgress == null || waiting.isEmpty() && message.hasContent() && freeBytes() > 0) {
-            queue.deadLetters().deadLetter(message, reason, releaseIfTransient(location, share), share, completion);
+            queue.deadLetters().deadLetter(
+                    message, reason, description, releaseIfTransient(location, share), share, completion);
             return;
         }
         boolean resident = message.hasContent() && memoryBytes + message.sizeBytes() <= freeBytes();
@@ -102,19 +104,19 @@ public final class DeadLetterBacklog {
                 stored = position + PagedIndex.TRANSIENT;
                 storedShare = queue.journal().lastRecordBytes();
                 journaled.addDeadLetter(
-                        0, stored, storedShare, message.headerBytes(), message.bodyBytes(), QueueEntry.NEVER);
+                        reason, 0, stored, storedShare, message.headerBytes(), message.bodyBytes(), QueueEntry.NEVER);
             }
         }
         if (!resident && message.hasContent()) {
             queue.metrics().onPagedOut(message.sizeBytes());
         }
         append(new WaitingDeadLetter(resident ? message : null, stored, storedShare, message.sizeBytes(),
-                message.charge(), reason, completion));
+                message.charge(), reason, description, completion));
     }
 
     /** Like {@link #add}, for a message that expired in the paged index. */
     public void addExpired(long location, int share, int sizeBytes, MessageCapacityCharge charge) {
-        append(new WaitingDeadLetter(null, location, share, sizeBytes, charge, DeadLetterEvent.Reason.EXPIRED, null));
+        append(new WaitingDeadLetter(null, location, share, sizeBytes, charge, DeadLetterEvent.Reason.EXPIRED, null, null));
     }
 
     private void append(WaitingDeadLetter deadLetter) {
@@ -130,45 +132,29 @@ public final class DeadLetterBacklog {
 
     /** Continues asynchronously if the sink can take more dead letters. */
     public void resume() {
-        if (!busy && !waiting.isEmpty() && freeBytes() > 0) {
+        if (!busy && !recovering && !waiting.isEmpty() && freeBytes() > 0) {
             busy = true;
             queue.loop().execute(() -> new DeadLetterBatch().start());
         }
-        if (!flushes.isEmpty()) {
-            queue.loop().execute(this::completeFlushes);
+    }
+
+    /** Adds the recovered dead letters, which wait for {@link #start}. */
+    public void restore(List<RecoveredMessages.RecoveredDeadLetter> recovered) {
+        recovering = !recovered.isEmpty();
+        for (RecoveredMessages.RecoveredDeadLetter each : recovered) {
+            ScheduledMessage entry = each.entry();
+            queue.account().addUnreserved(entry.sizeBytes(), 1);
+            journaled.addDeadLetter(each.reason(), entry.level, entry.location, entry.share, entry.headerBytes,
+                    entry.bodyBytes, entry.expiresAtMillis);
+            journaled.markDeadLetter(entry.location, (position, alreadyRecorded) -> {});
+            append(new WaitingDeadLetter(
+                    null, entry.location, entry.share, entry.sizeBytes(), entry.charge, each.reason(), null, null));
         }
     }
 
-    /**
-     * Runs {@code action} once the dead letters that wait now are in the journal, possibly at once. It does not wait for
-     * a full address, nor for a journal that makes no progress for 5 seconds: the action may be what frees them.
-     */
-    public void flush(Runnable action) {
-        if (waiting.isEmpty() && queue.deadLetters().blockedDeadLetterBytes() == 0 && flushes.isEmpty()) {
-            action.run();
-            return;
-        }
-        PendingFlush flush = new PendingFlush(sent + waiting.size(), action);
-        flushes.add(flush);
-        scheduleTimeout(flush, sent);
-        completeFlushes();
-    }
-
-    private void scheduleTimeout(PendingFlush flush, long sentBefore) {
-        queue.loop().schedule(RETRY_NANOS, () -> {
-            if (flushes.contains(flush) && (sent > sentBefore || reading)) {
-                scheduleTimeout(flush, sent);
-            } else if (flushes.remove(flush)) {
-                flush.action.run();
-            }
-        });
-    }
-
-    private void completeFlushes() {
-        while (!flushes.isEmpty() && (queue.deadLetters().blockedDeadLetters() > 0
-                || sent >= flushes.peek().target && queue.deadLetters().blockedDeadLetterBytes() == 0)) {
-            flushes.poll().action.run();
-        }
+    public void start() {
+        recovering = false;
+        resume();
     }
 
     private long currentPosition(WaitingDeadLetter deadLetter) {
@@ -191,13 +177,11 @@ public final class DeadLetterBacklog {
         addMemory(-first.memoryBytes());
         dequeue.correctSize(message, first.sizeBytes);
         waiting.removeFirst();
-        sent++;
-        queue.deadLetters().deadLetter(message, first.reason, position, first.share, first.completion);
+        queue.deadLetters().deadLetter(message, first.reason, first.description, position, first.share, first.completion);
     }
 
     private void dropFirst() {
         WaitingDeadLetter first = waiting.removeFirst();
-        sent++;
         long position = journaled.completeDeadLetter(PagedIndex.position(first.location));
         long location = PagedIndex.isTransient(first.location) ? position + PagedIndex.TRANSIENT : position;
         dequeue.removeFromJournal(location, first.share, false, first.completion);
@@ -230,7 +214,6 @@ public final class DeadLetterBacklog {
             if (toRead == 0) {
                 onComplete(0, null);
             } else {
-                reading = true;
                 queue.journal().read(positions, toRead, readBytes, this);
             }
         }
@@ -242,7 +225,6 @@ public final class DeadLetterBacklog {
 
         @Override
         public void onComplete(int read, IOException failure) {
-            reading = false;
             for (int i = 0; i < count; i++) {
                 WaitingDeadLetter first = waiting.getFirst();
                 if (first.message == null && messages.isEmpty() || i > 0 && freeBytes() <= 0) {

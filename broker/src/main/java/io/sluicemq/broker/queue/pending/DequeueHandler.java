@@ -204,20 +204,31 @@ public final class DequeueHandler {
         countRemoved(RemovalReason.of(reason), 1);
         markRemoved(entry);
         releaseMemory(entry.message);
-        deadLetter(entry.message, reason, entry.position, entry.share, entry.expiresAtMillis, completion);
+        deadLetter(entry.message, reason, entry.refusal, entry.position, entry.share, entry.expiresAtMillis,
+                entry.isCommitted(), completion);
     }
 
     /** Dead-letters or drops a message that is not retained in message memory. Does not count a removal. */
     public void deadLetter(
             Message message, DeadLetterEvent.Reason reason, long position, int share, long expiresAtMillis,
             Completion completion) {
+        deadLetter(message, reason, null, position, share, expiresAtMillis, false, completion);
+    }
+
+    private void deadLetter(
+            Message message, DeadLetterEvent.Reason reason, String description, long position, int share,
+            long expiresAtMillis, boolean committed, Completion completion) {
         // Producers keep causing overflow, so these dead letters must not accumulate without bound.
         if (queue.options().deadLetters(reason)
                 && (reason != DeadLetterEvent.Reason.MAX_LENGTH || !isDeadLetterBacklogFull())) {
             journaled.addDeadLetter(
-                    ready.level(message.priority()), position, share, message.headerBytes(), message.bodyBytes(),
+                    reason, ready.level(message.priority()), position, share, message.headerBytes(), message.bodyBytes(),
                     expiresAtMillis);
-            deadLetterBacklog.add(message, reason, position, share, completion);
+            boolean recorded = committed || queue.options().deadLettersAtLeastOnce();
+            deadLetterBacklog.add(message, reason, description, position, share, recorded ? null : completion);
+            if (recorded) {
+                recordDeadLetter(position, completion);
+            }
             return;
         }
         releaseAccounts(message);
@@ -225,8 +236,35 @@ public final class DequeueHandler {
         removeFromJournal(position, share, false, completion);
     }
 
+    /**
+     * Makes the decision to dead-letter a message durable, so that the client need not wait for the target.
+     *
+     * @param completion has one obligation met when the decision is durable; may be null
+     */
+    public void recordDeadLetter(long location, Completion completion) {
+        boolean durable = location != QueueEntry.NOT_JOURNALED && !PagedIndex.isTransient(location);
+        if (durable) {
+            journaled.markDeadLetter(location, queue.journal()::recordFailedDelivery);
+        }
+        if (completion != null && durable) {
+            // At the end of the iteration, so that one record covers a batch of rejections.
+            loop.atIterationEnd(() -> queue.journal().whenDurable(() -> completion.succeed(loop)));
+        } else if (completion != null) {
+            completion.succeed(loop);
+        }
+    }
+
     /** Returns whether so many dead letters are blocked that consumers must not cause more. */
     public boolean isDeadLetterBacklogFull() {
-        return queue.options().deadLetters() && deadLetterBacklog.blockedCount() >= MAX_BLOCKED_DEAD_LETTERS;
+        int blocked = queue.options().deadLetters() ? deadLetterBacklog.blockedCount() : 0;
+        // A target may be missing for long, so at-least-once dead letters may fill the queue's share of memory.
+        return blocked >= MAX_BLOCKED_DEAD_LETTERS
+                && (!queue.options().deadLettersAtLeastOnce()
+                        || blocked >= queue.memory().maxResidentBytes() / Message.OVERHEAD_BYTES);
+    }
+
+    /** Returns whether expiry and overflow must leave messages in the queue until dead letters are unblocked. */
+    public boolean mustDeferEviction() {
+        return queue.options().deadLettersAtLeastOnce() && isDeadLetterBacklogFull();
     }
 }

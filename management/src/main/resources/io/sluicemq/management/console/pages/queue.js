@@ -60,6 +60,7 @@ export const queue = {
                     ['In memory', f.plural(info.messages_ram, 'message') + ', ' + f.bytes(info.memory)],
                     ['Paged out', f.plural(info.messages_in_log_only, 'message')],
                     ['Delayed', f.count(info.messages_delayed)],
+                    ['Dead letters', f.count(info.messages_dlx)],
                 ]))),
             messagePanel(context),
             panel('Consumers', table({

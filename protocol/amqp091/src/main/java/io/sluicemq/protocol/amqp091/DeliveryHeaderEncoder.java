@@ -77,6 +77,9 @@ final class DeliveryHeaderEncoder {
         table.put("time", new Timestamp(death.firstTimeMillis() / 1000));
         table.put("exchange", death.exchange());
         table.put("routing-keys", death.routingKeys());
+        if (death.description() != null) {
+            table.put("description", death.description());
+        }
         if (death.originalExpiration() != null) {
             table.put("original-expiration", death.originalExpiration());
         }

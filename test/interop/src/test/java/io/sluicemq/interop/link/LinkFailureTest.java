@@ -106,6 +106,10 @@ class LinkFailureTest extends LinkedBrokers {
         b.consume("q", 100, true).awaitInOrder(100);
         a.awaitLink("q", LinkState.REFUSED, "size limit of 262144");
         a.awaitReady(holder, 1);
+        if (holder.equals("dead")) {
+            assertThat(a.channel.basicGet(holder, true).getProps().getHeaders().get("x-death")).asString()
+                    .contains("description=", "size limit of 262144");
+        }
         assertLogged("Message refused", "size limit", 1);
     }
 

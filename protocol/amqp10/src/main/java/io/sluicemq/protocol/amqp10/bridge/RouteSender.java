@@ -313,6 +313,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
             settleLater(delivery, Outcome.ACCEPTED);
         } else if (cause != null && MESSAGE_ERRORS.contains(cause.getCondition())) {
             route.onMessageRefused(describe(cause));
+            ((LinkDelivery) delivery).setRefusal(describe(cause));
             settleLater(delivery, Outcome.REJECTED);
         } else {
             if (cause != null) {

@@ -100,6 +100,11 @@ final class DeadLetterAnnotations {
         out.symbol("exchange").string(death.exchange());
         out.symbol("routing-keys");
         writeTexts(out, death.routingKeys());
+        String description = death.description();
+        if (description != null) {
+            out.symbol("description").string(description);
+            items += 2;
+        }
         long ttl = milliseconds(death.originalExpiration());
         if (ttl >= 0 && ttl <= MAX_UINT) {
             out.symbol("ttl").uint(ttl);

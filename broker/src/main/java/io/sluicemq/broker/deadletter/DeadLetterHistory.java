@@ -1,0 +1,69 @@
+package io.sluicemq.broker.deadletter;
+
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Message;
+import io.sluicemq.base.PackedStringList;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Extends and inspects the {@code x-death} history. */
+final class DeadLetterHistory {
+
+    private DeadLetterHistory() {}
+
+    /** Returns the message's history, newest first, including the event that removes it from its queue now. */
+    static List<DeadLetterEvent> of(SourceMessage source, long nowMillis) {
+        String queue = source.queue().name();
+        Message message = source.message();
+        DeadLetterEvent.Reason reason = source.reason();
+        boolean first = message.deaths().isEmpty();
+        List<DeadLetterEvent> before = first ? message.format().senderSuppliedDeaths(message) : message.deaths();
+        List<DeadLetterEvent> after = new ArrayList<>(before.size() + 1);
+        DeadLetterEvent latest = null;
+        for (DeadLetterEvent death : before) {
+            if (death.queue().equals(queue) && death.reason() == reason) {
+                latest = new DeadLetterEvent(
+                        queue,
+                        reason,
+                        death.count() + 1,
+                        death.firstTimeMillis(),
+                        death.exchange(),
+                        death.routingKeys(),
+                        death.originalExpiration());
+            } else {
+                after.add(death);
+            }
+        }
+        if (latest == null) {
+            List<String> keys = new ArrayList<>(1 + message.extraKeys().size());
+            keys.add(message.routingKey());
+            keys.addAll(message.extraKeys());
+            latest = new DeadLetterEvent(
+                    queue,
+                    reason,
+                    1,
+                    nowMillis,
+                    message.exchange(),
+                    PackedStringList.pack(List.copyOf(keys)),
+                    first ? message.format().originalExpiration(message) : null);
+        }
+        after.addFirst(latest.withDescription(source.description()));
+        return List.copyOf(after);
+    }
+
+    /** Whether the history, newest first, leads back to {@code queue} without a rejection. */
+    static boolean isCycle(String queue, List<DeadLetterEvent> deaths) {
+        for (DeadLetterEvent death : deaths) {
+            if (death.senderSupplied()) {
+                continue;
+            }
+            if (death.reason() == DeadLetterEvent.Reason.REJECTED) {
+                return false;
+            }
+            if (death.queue().equals(queue)) {
+                return true;
+            }
+        }
+        return false;
+    }
+}

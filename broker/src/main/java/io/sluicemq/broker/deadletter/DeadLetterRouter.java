@@ -1,0 +1,228 @@
+package io.sluicemq.broker.deadletter;
+
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFilter;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.admission.RoutingView;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.MatchingLimitException;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.routing.TargetQueueSet;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntConsumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds the targets of dead letters, and holds those that must not be dropped while they have none.
+ *
+ * <p>Cycles are broken as in RabbitMQ: a message does not re-enter a queue that dead-lettered it, unless a consumer
+ * rejected it in between. A history supplied by the producer is continued, as republishing applications expect, but is
+ * not evidence of a cycle.
+ */
+@LoopOwned
+final class DeadLetterRouter implements HeldDeadLetters.Owner {
+
+    private static final Logger LOG = LoggerFactory.getLogger(DeadLetterRouter.class);
+
+    private final RoutingView host;
+    private final LoopContext context;
+    private final IntConsumer routeWatchers;
+    private final DeadLetterPublisher publisher;
+    private final TargetQueueSet<QueueProxy> routes = new TargetQueueSet<>(MessageFilter.MAX_COST);
+    /** Queues whose dead letters were expensive to route, and which wait for their next turn. */
+    private final Set<Queue> yielding = new HashSet<>(0);
+
+    private final Map<Queue, HeldDeadLetters> held = new LinkedHashMap<>(0);
+    private final LogRateLimiter logLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+
+    DeadLetterRouter(RoutingView host, LoopContext context, IntConsumer routeWatchers, DeadLetterPublisher publisher) {
+        this.host = host;
+        this.context = context;
+        this.routeWatchers = routeWatchers;
+        this.publisher = publisher;
+    }
+
+    void add(SourceMessage source) {
+        HeldDeadLetters earlier = held.get(source.queue());
+        if (earlier == null) {
+            publish(source);
+        } else {
+            earlier.add(source);
+        }
+    }
+
+    int heldCount(Queue queue) {
+        HeldDeadLetters found = held.isEmpty() ? null : held.get(queue);
+        return found == null ? 0 : found.size();
+    }
+
+    /** A yielding queue counts as full, so that its backlog keeps further dead letters. */
+    long heldBytes(Queue queue) {
+        HeldDeadLetters found = held.get(queue);
+        return isYielding(queue) ? Integer.MAX_VALUE : found == null ? 0 : found.blockedBytes();
+    }
+
+    void retryAll() {
+        held.values().forEach(HeldDeadLetters::scheduleRetry);
+    }
+
+    @Override
+    public void publish(SourceMessage source) {
+        Queue queue = source.queue();
+        Message message = source.message();
+        DeadLetterEvent.Reason reason = source.reason();
+        QueueOptions options = queue.options();
+        if (!options.deadLetters(reason)) {
+            // A reload removed the address, or recovery completes a committed rejection.
+            publisher.drop(source);
+            return;
+        }
+        RoutingTable<QueueProxy> table = host.table();
+        boolean ownKeys = options.deadLetterRoutingKey(reason) == null;
+        Message deadLetter = message.deadLettered(
+                options.deadLetterExchange(reason),
+                ownKeys ? message.routingKey() : options.deadLetterRoutingKey(reason),
+                ownKeys ? message.extraKeys() : List.of(),
+                DeadLetterHistory.of(source, context.loop.currentTimeMillis()));
+        if (!route(queue, table, deadLetter)) {
+            hold(source, table, "routing exceeds the matching work limit");
+            return;
+        }
+        // No user chose to discard a message that a linked broker refuses.
+        boolean atLeastOnce = options.deadLettersAtLeastOnce() || source.description() != null;
+        List<QueueProxy> targets = takeTargets(deadLetter, reason, atLeastOnce);
+        if (targets.isEmpty() && atLeastOnce) {
+            hold(source, table, "exchange '" + deadLetter.exchange() + "' has no usable route for key '"
+                    + deadLetter.routingKey() + "'");
+        } else if (targets.isEmpty()) {
+            publisher.drop(source);
+        } else if (atLeastOnce) {
+            submitWithinLengthLimits(source, table, deadLetter, targets);
+        } else {
+            publisher.submit(source, deadLetter, targets, null);
+        }
+    }
+
+    private void submitWithinLengthLimits(
+            SourceMessage source, RoutingTable<QueueProxy> table, Message deadLetter, List<QueueProxy> targets) {
+        List<QueueProxy> limited = targets.stream().filter(each -> each.queue().options().rejectsOverflow()).toList();
+        for (QueueProxy target : limited) {
+            long maxBytes = target.queue().options().maxBodyBytes();
+            if (maxBytes != QueueOptions.NONE && deadLetter.bodyBytes() > maxBytes) {
+                hold(source, table, "a message exceeds the length limit of queue '" + target.queue().name() + "'");
+                return;
+            }
+        }
+        Runnable submit = () -> publisher.submit(source, deadLetter, targets, limited);
+        if (limited.isEmpty()) {
+            submit.run();
+        } else {
+            heldOf(source.queue(), table).promise(source, deadLetter, limited, submit);
+        }
+    }
+
+    /** Fills {@link #routes}; returns false if the message exceeds the matching work limit. */
+    private boolean route(Queue source, RoutingTable<QueueProxy> table, Message message) {
+        Exchange<QueueProxy> exchange = table.exchange(message.exchange());
+        routes.clear();
+        try {
+            if (exchange != null) {
+                table.route(exchange, message.routingKey(), message.extraKeys(), message::headers, routes);
+                chargeWork(source, routes.work());
+            }
+            return true;
+        } catch (MatchingLimitException e) {
+            routes.clear();
+            context.metrics.limitExceeded("dead letter from " + source + " over the matching work limit");
+            chargeWork(source, MessageFilter.MAX_COST);
+            return false;
+        }
+    }
+
+    private void chargeWork(Queue source, long work) {
+        if (work > MessageFilter.INLINE_COST && !context.matching.tryCharge(work) && yielding.add(source)) {
+            context.matching.defer(work, () -> {
+                yielding.remove(source);
+                if (held.containsKey(source)) {
+                    held.get(source).drain();
+                }
+                source.onDeadLettersUnblocked();
+            });
+        }
+    }
+
+    private List<QueueProxy> takeTargets(Message deadLetter, DeadLetterEvent.Reason reason, boolean atLeastOnce) {
+        List<QueueProxy> targets = new ArrayList<>();
+        for (int i = 0; i < routes.size(); i++) {
+            Queue target = routes.get(i).queue();
+            if (atLeastOnce && target.isRemoved() || !target.options().accepts(deadLetter, null, routes.size())) {
+                continue;
+            }
+            if (reason == DeadLetterEvent.Reason.REJECTED
+                    || !DeadLetterHistory.isCycle(target.name(), deadLetter.deaths())) {
+                targets.add(routes.get(i));
+            } else if (!atLeastOnce) {
+                context.counters.droppedInCycles++;
+            }
+        }
+        routes.clear();
+        return targets;
+    }
+
+    /** Keeps a dead letter that is undeliverable with this table, unless its queue was deleted. */
+    void hold(SourceMessage source, RoutingTable<QueueProxy> table, String cause) {
+        if (source.queue().isRemoved()) {
+            publisher.drop(source);
+            return;
+        }
+        onHeld(source.queue(), cause);
+        heldOf(source.queue(), table).addUndeliverable(source.withoutCompletion());
+        source.queue().recordDeadLetter(source.position(), source.completion());
+    }
+
+    /** Routes a dead letter again, ahead of those that have not been submitted. */
+    void reroute(SourceMessage source) {
+        HeldDeadLetters others = heldOf(source.queue(), host.table());
+        others.addUndeliverable(source);
+        others.scheduleRetry();
+    }
+
+    private HeldDeadLetters heldOf(Queue queue, RoutingTable<QueueProxy> table) {
+        return held.computeIfAbsent(queue, key -> {
+            routeWatchers.accept(1);
+            return new HeldDeadLetters(queue, host, table, context, this);
+        });
+    }
+
+    @Override
+    public boolean isYielding(Queue queue) {
+        return yielding.contains(queue);
+    }
+
+    @Override
+    public void onHeld(Queue queue, String cause) {
+        if (logLimiter.tryAcquire(context.loop.nanoTime()) > 0) {
+            LogEvent.DEAD_LETTERS_HELD.log(LOG, "Holding dead letters of {}: {}", queue, cause);
+        }
+    }
+
+    @Override
+    public void onDrained(Queue queue) {
+        held.remove(queue);
+        routeWatchers.accept(-1);
+    }
+}

@@ -1,0 +1,27 @@
+package io.sluicemq.broker.deadletter;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Message;
+import io.sluicemq.broker.queue.Queue;
+
+/**
+ * A message that has left its queue and has not reached its dead-letter target.
+ *
+ * @param description a linked broker's reason for refusing the message, or null
+ * @param position the journal position, or negative; the record is removed after the copy is appended
+ * @param completion has one obligation met when the move is durable; may be null
+ * @param charged whether the message still counts in its queue's accounts
+ */
+record SourceMessage(
+        Queue queue, Message message, DeadLetterEvent.Reason reason, String description, long position, int share,
+        Completion completion, boolean charged) {
+
+    SourceMessage uncharged() {
+        return new SourceMessage(queue, message, reason, description, position, share, completion, false);
+    }
+
+    SourceMessage withoutCompletion() {
+        return new SourceMessage(queue, message, reason, description, position, share, null, charged);
+    }
+}

@@ -1,0 +1,200 @@
+package io.sluicemq.broker.engine;
+
+import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.capacity.AddressSettings.Rule;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Dead letters whose target is full or missing, also across crashes. */
+class ReliableDeadLetterTest {
+
+    private static final Map<String, Object> AT_MOST_ONCE = Map.of("x-dead-letter-exchange", "amq.fanout");
+    private static final Map<String, Object> EXPIRING = Map.of(
+            "x-dead-letter-exchange", "amq.fanout", "x-dead-letter-strategy", "at-least-once", "x-message-ttl", 0);
+    private static final Map<String, Object> REJECT_AT_TWO = Map.of("x-max-length", 2, "x-overflow", "reject-publish");
+    private static final Rule TO_DEAD = new Rule("q", null, null, null, null, null, null, null, null, "dead", null);
+
+    private JournaledTestBroker broker;
+    private TestClient client;
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 3})
+    void shouldWaitForEveryTargetAtItsLengthLimit(int targets) {
+        start(EXPIRING);
+        IntStream.range(0, targets).forEach(i -> bind("dead" + i, REJECT_AT_TWO));
+        publish(4);
+        assertThat(pending()).isEqualTo(2);
+
+        for (int message = 0; message < 4; message++) {
+            for (int i = 0; i < targets; i++) {
+                assertThat(take("dead" + i)).isEqualTo("m" + message);
+            }
+        }
+        assertDrains("dead0", 0, 0);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldWaitForAMissingTargetAcrossACrash(boolean checkpoint) {
+        start(EXPIRING);
+        publish(4);
+        crash(checkpoint);
+        assertThat(pending()).isEqualTo(4);
+
+        bind("dead", REJECT_AT_TWO);
+        assertDrains("dead", 0, 4);
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"BLOCK", "FAIL", "DROP"})
+    void shouldWaitForAFullAddressThatIsDeletedAndRecreated(AddressFullPolicy policy) {
+        start(Map.of(), TO_DEAD, limit(policy));
+        publish(4);
+        for (int i = 0; i < 4; i++) {
+            client.settles(client.gets("q"), Outcome.REJECTED).result();
+        }
+        assertThat(pending()).isEqualTo(3);
+
+        delete("dead");
+        assertDrains("dead", 1, 4);
+    }
+
+    @Test
+    void shouldHoldAnOversizedMessageUntilTheLimitIsRaised() {
+        start(Map.of("x-message-ttl", 0), TO_DEAD,
+                new Rule("dead", 10L, null, AddressFullPolicy.FAIL, null, null, null, null));
+        publish(2);
+        assertThat(pending()).isEqualTo(2);
+
+        broker.engine.addressSettings(new AddressSettings(List.of(TO_DEAD)));
+        broker.settle();
+        assertDrains("dead", 0, 2);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"x-message-ttl", "x-max-length"})
+    void shouldDeferEvictionOnceTheBacklogIsFull(String cause) {
+        broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(1 << 20));
+        client = broker.connect(1);
+        client.declaresDurable(
+                "q", Map.of("x-dead-letter-exchange", "amq.fanout", "x-dead-letter-strategy", "at-least-once", cause, 0));
+        publish(1400);
+        assertThat(pending()).isBetween(1024, 1200);
+
+        bind("dead", Map.of());
+        broker.advanceMillis(100);
+        assertDrains("dead", 0, 1400);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldRecoverBothHalvesOfATransaction(boolean checkpoint) {
+        start(AT_MOST_ONCE, limit(AddressFullPolicy.BLOCK));
+        bind("dead", Map.of());
+        publish(2);
+        List<Delivery> rejected = List.of(client.gets("q"), client.gets("q"));
+        client.<Void>asks(reply -> {
+            BrokerSession.Transaction transaction = client.client.beginTransaction();
+            transaction.settle(rejected, Outcome.REJECTED);
+            transaction.publish(persistent("q", "published"));
+            transaction.commit(reply);
+        }).result();
+        crash(checkpoint);
+
+        assertThat(take("q")).isEqualTo("published");
+        assertDrains("dead", 0, 2);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldRecoverOnlyTheBlockedDeadLettersOfADeletedQueue(boolean checkpoint) {
+        start(AT_MOST_ONCE, limit(AddressFullPolicy.BLOCK));
+        bind("dead", Map.of());
+        publish(5);
+        client.settlesAll(List.of(client.gets("q"), client.gets("q"), client.gets("q")), Outcome.REJECTED);
+        client.gets("q");
+        delete("q");
+        client.declaresDurable("q", Map.of());
+        crash(checkpoint);
+        crash(!checkpoint);
+
+        assertThat(broker.counters().queues()).isEqualTo(2);
+        assertDrains("dead", 0, 3);
+        crash(false);
+        assertDrains("dead", 0, 0);
+    }
+
+    @Test
+    void shouldDeleteUnroutableDeadLettersWithTheirQueue() {
+        start(EXPIRING);
+        publish(300);
+        delete("q");
+
+        assertThat(broker.counters().droppedByExpiry()).isEqualTo(300);
+        assertThat(broker.retainedRecords()).isZero();
+        assertThat(broker.messageBytes()).isZero();
+    }
+
+    private static Rule limit(AddressFullPolicy policy) {
+        return new Rule("dead", null, 1L, policy, null, null, null, null);
+    }
+
+    private void start(Map<String, Object> arguments, Rule... rules) {
+        broker = JournaledTestBroker.open(
+                new JournaledTestBroker.Setup(2).withAddressSettings(new AddressSettings(List.of(rules))));
+        client = broker.connect(1);
+        client.declaresDurable("q", arguments);
+    }
+
+    private void crash(boolean checkpoint) {
+        if (checkpoint) {
+            broker.checkpoint();
+        }
+        broker = broker.crashAndReopen();
+        client = broker.connect(1);
+    }
+
+    private void bind(String queue, Map<String, Object> arguments) {
+        client.declaresDurable(queue, arguments);
+        client.binds("amq.fanout", queue);
+    }
+
+    private void delete(String queue) {
+        client.<Long>asks(reply -> client.client.deleteQueue(queue, false, false, reply)).result();
+    }
+
+    private void publish(int count) {
+        IntStream.range(0, count).forEach(i -> client.publishesConfirmed(persistent("q", "m" + i)).result());
+    }
+
+    private int pending() {
+        return broker.queue("q").deadLetterBacklog() + broker.queue("q").deadLetters().blockedDeadLetters();
+    }
+
+    private String take(String queue) {
+        Delivery delivery = client.gets(queue);
+        String text = TestBroker.text(delivery);
+        client.settles(delivery, Outcome.ACCEPTED).result();
+        return text;
+    }
+
+    private void assertDrains(String queue, int from, int to) {
+        IntStream.range(from, to).forEach(i -> assertThat(take(queue)).isEqualTo("m" + i));
+        assertThat(client.gets(queue)).isNull();
+        assertThat(broker.retainedRecords()).isZero();
+        assertThat(broker.queue("q").account().usedBytes()).isZero();
+    }
+}
