@@ -363,6 +363,7 @@ public final class ServerSession
         CrossLoopCallback<QueueStatus> response = crossLoop(callback);
         QueueOptions options;
         try {
+            QueueOptions.checkDeadLetterStrategy(queue, host.name());
             options = QueueOptions.parse(queue, host.name(), host.filters());
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             // For an existing queue, the mismatch is a more useful error than the invalid argument.

@@ -3,6 +3,7 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
@@ -146,6 +147,15 @@ class ReliableDeadLetterTest {
         assertThat(broker.counters().droppedByExpiry()).isEqualTo(300);
         assertThat(broker.retainedRecords()).isZero();
         assertThat(broker.messageBytes()).isZero();
+    }
+
+    @Test
+    void shouldRejectAnUnknownStrategy() {
+        start(Map.of());
+        Map<String, Object> arguments = Map.of("x-dead-letter-strategy", "exactly-once");
+
+        assertThat(client.<BrokerSession.QueueStatus>asks(reply -> client.declareDurable("p", arguments, reply)).error())
+                .isInstanceOf(BrokerError.InvalidArgument.class);
     }
 
     private static Rule limit(AddressFullPolicy policy) {

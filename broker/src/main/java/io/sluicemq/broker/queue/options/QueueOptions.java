@@ -281,6 +281,13 @@ public record QueueOptions(
                 "at-least-once".equals(String.valueOf(spec.arguments().get("x-dead-letter-strategy"))));
     }
 
+    /** Checks a client's declaration. Recovery does not, because earlier versions stored any value. */
+    public static void checkDeadLetterStrategy(QueueSpec spec, String virtualHost)
+            throws InvalidQueueArgumentException {
+        new ArgumentReader(spec.name(), virtualHost, spec.arguments())
+                .oneOf("x-dead-letter-strategy", "at-most-once", "at-most-once", "at-least-once");
+    }
+
     private record ArgumentReader(String queue, String virtualHost, Map<String, Object> values) {
 
         /** About 100 years, which timers can still represent. */
