@@ -162,6 +162,8 @@ limits:
   #max-message-size: 128MiB
   # Maximum total size of the messages published in one transaction. A larger one fails at commit.
   #max-transaction-size: 1GiB
+  # Maximum time that a transaction with publishes or acknowledgements may be idle before it is rolled back.
+  #transaction-timeout: 30m
   # Maximum memory used by messages. From 80% of it, the producers of the largest queues are blocked.
   #message-memory: 40%
   # Maximum memory used by queue, exchange and binding definitions. Above it new ones are refused.
@@ -203,6 +205,9 @@ address-settings:
     # Action when a blocked producer keeps publishing. `pause`: read from its connection only as capacity
     # becomes available. `close-channel`: close its channel. Defaults to `pause` if no matching entry sets it.
     #uncooperative-producers: pause
+    # Maximum time to acknowledge a delivery. After it, the consumer's channel or link is closed and its
+    # messages are requeued. The argument `x-consumer-timeout` takes precedence.
+    #consumer-timeout: 30m
     # Maximum deliveries of a message before it is dead-lettered. Like `dead-letter-address` and
     # `expiry-address`, it applies to every queue; subscriptions are matched by topic name. Queue arguments
     # take precedence.

@@ -33,7 +33,16 @@ public interface BrokerSession extends TopologyOperations, ProducerOperations, C
 
     ConnectionMemory connectionMemory();
 
+    /** Begins a transaction whose timeout closes the connection. */
     Transaction beginTransaction();
+
+    /**
+     * Begins a transaction. If it contains work and stays idle for the transaction timeout, the broker discards its
+     * messages, and its commit fails.
+     *
+     * @param onTimeout receives the reason, and must requeue the deliveries that the transaction settles
+     */
+    Transaction beginTransaction(Consumer<String> onTimeout);
 
     /**
      * Closes the session and deletes its exclusive queues. Cancel all consumers and settle all deliveries first. The
@@ -66,6 +75,9 @@ public interface BrokerSession extends TopologyOperations, ProducerOperations, C
 
         /** Adds settlements, which are applied in this order at commit. */
         void settle(List<Delivery> deliveries, Delivery.Outcome outcome);
+
+        /** Starts or restarts the timeout for work that the protocol buffers until the commit. */
+        void markActive();
 
         /** Discards all work. The caller again owns the deliveries passed to {@link #settle}. */
         void rollback();

@@ -1,6 +1,7 @@
 package io.sluicemq.api;
 
 import io.sluicemq.base.LoopOwned;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The part of a {@link BrokerSession} that receives messages. */
@@ -22,6 +23,14 @@ public interface ConsumerOperations {
     default void get(String queue, boolean settled, Callback<@Nullable Delivery> callback) {
         get(queue, settled, null, callback);
     }
+
+    /**
+     * Fetches a message, and reports a {@linkplain ConsumerTarget#onAckTimeout consumer timeout} to the caller instead
+     * of closing the connection.
+     */
+    void get(
+            String queue, boolean settled, DeliveryConstraint constraint, Consumer<String> onAckTimeout,
+            Callback<@Nullable Delivery> callback);
 
     /**
      * Opens a direct reply-to address. Messages published to its name through the default exchange go straight to

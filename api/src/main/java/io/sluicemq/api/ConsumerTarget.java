@@ -41,6 +41,15 @@ public interface ConsumerTarget {
      */
     void disconnectSlowConsumer(DisconnectScope scope);
 
+    /**
+     * Reports that a delivery exceeded the consumer timeout. The protocol must disconnect the consumer and requeue its
+     * unsettled deliveries. Unlike the other calls, this one may follow a cancellation. It is repeated while the
+     * delivery stays unsettled.
+     */
+    default void onAckTimeout(String reason) {
+        disconnectSlowConsumer(DisconnectScope.CHANNEL);
+    }
+
     /** Returns the bytes written to the socket, or another value that grows while a large message is sent. */
     long sentBytes();
 

@@ -97,8 +97,8 @@ public enum LogEvent {
             "A connection detached too many links with unsettled deliveries, so the oldest state was discarded.",
             "If the client resumes links, make it settle deliveries before it detaches."),
     SETTLED_MESSAGE_DROPPED(2203, Level.WARN,
-            "A pre-settled AMQP 1.0 message was rejected and dropped; the client could not be notified.",
-            "Check the logged reason. Clients must send unsettled messages to see rejections."),
+            "An AMQP 1.0 message was rejected, but its sender cannot receive that outcome. The link is detached.",
+            "Check the logged reason. Send unsettled messages to keep the link after a rejection."),
 
     // ---- 3: flow and memory
 

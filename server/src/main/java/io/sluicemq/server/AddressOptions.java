@@ -70,6 +70,11 @@ public final class AddressOptions {
         return with(AddressConfigKeys.BLOCK_TIMEOUT, timeout);
     }
 
+    /** Disconnects a consumer that leaves a delivery unacknowledged for this long; zero for no limit. */
+    public AddressOptions consumerTimeout(Duration timeout) {
+        return with(AddressConfigKeys.CONSUMER_TIMEOUT, timeout);
+    }
+
     public AddressOptions uncooperativeProducers(UncooperativeProducerAction action) {
         return with(AddressConfigKeys.UNCOOPERATIVE_PRODUCERS, action);
     }

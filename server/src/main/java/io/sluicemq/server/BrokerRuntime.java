@@ -126,6 +126,7 @@ final class BrokerRuntime {
         BrokerConfig brokerConfig = new BrokerConfig(config.virtualHosts(), config.limits().messageMemory())
                 .withFormats(ProtocolFactory.formats())
                 .withMaxTransactionBytes(maxTransactionBytes(config))
+                .withTransactionTimeoutMillis(config.limits().transactionTimeout().toMillis())
                 .withAddressSettings(config.addressSettings())
                 .withVirtualHostLimits(config.virtualHostLimits())
                 .withFilters(ProtocolFactory::selector);

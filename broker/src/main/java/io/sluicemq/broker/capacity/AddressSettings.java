@@ -14,6 +14,7 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -47,7 +48,8 @@ public final class AddressSettings {
             String deadLetterAddress,
             String expiryAddress,
             RedeliveryBackoff redelivery,
-            SlowConsumerSettings consumer) {
+            SlowConsumerSettings consumer,
+            Long consumerTimeoutMillis) {
 
         public Rule(
                 String match,
@@ -64,11 +66,12 @@ public final class AddressSettings {
             this(
                     match, maxBytes, maxMessages, policy, resumeThresholdPercent, pageLimitBytes, blockTimeoutNanos,
                     closesChannel, maxDeliveryAttempts, deadLetterAddress, expiryAddress, RedeliveryBackoff.UNSET,
-                    null);
+                    null, null);
         }
 
         public Rule(String match, SlowConsumerSettings consumer) {
-            this(match, null, null, null, null, null, null, null, null, null, null, RedeliveryBackoff.UNSET, consumer);
+            this(match, null, null, null, null, null, null, null, null, null, null, RedeliveryBackoff.UNSET, consumer,
+                    null);
         }
 
         public Rule(
@@ -101,7 +104,8 @@ public final class AddressSettings {
                     or(deadLetterAddress, defaults.deadLetterAddress),
                     or(expiryAddress, defaults.expiryAddress),
                     redelivery.withDefaults(defaults.redelivery),
-                    or(consumer, defaults.consumer));
+                    or(consumer, defaults.consumer),
+                    or(consumerTimeoutMillis, defaults.consumerTimeoutMillis));
         }
 
         private static <T> T or(T value, T defaults) {
@@ -323,6 +327,15 @@ public final class AddressSettings {
     /** The names of all configured dead-letter and expiry queues. */
     public Set<String> deadLetterQueues() {
         return deadLetterQueues;
+    }
+
+    /** Returns the time allowed for acknowledging a queue's deliveries; 0 for no limit. */
+    public long consumerTimeoutMillisOf(QueueSpec queue) {
+        return matching(queue).stream()
+                .map(entry -> entry.rule().consumerTimeoutMillis())
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(0L);
     }
 
     public boolean hasSlowConsumerSettings() {

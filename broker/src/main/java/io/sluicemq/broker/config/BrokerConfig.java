@@ -18,6 +18,7 @@ import java.util.function.Supplier;
  * @param virtualHosts the virtual host names
  * @param memoryBudgetBytes message memory above which producers are blocked
  * @param maxTransactionBytes the total size of the messages that one transaction may publish
+ * @param transactionTimeoutMillis how long a transaction that contains work may be idle; 0 for no limit
  * @param names generates unguessable queue and reply address names; called on any loop
  * @param formats the message formats that the journal may contain
  * @param participant delays responses in addition to the journal; may be null
@@ -30,6 +31,7 @@ public record BrokerConfig(
         List<String> virtualHosts,
         long memoryBudgetBytes,
         long maxTransactionBytes,
+        long transactionTimeoutMillis,
         Supplier<String> names,
         List<MessageFormat> formats,
         CompletionParticipant participant,
@@ -45,37 +47,48 @@ public record BrokerConfig(
 
     /** Creates a configuration without formats, limits or selectors. */
     public BrokerConfig(List<String> virtualHosts, long memoryBudgetBytes, Supplier<String> names) {
-        this(virtualHosts, memoryBudgetBytes, Long.MAX_VALUE, names,
+        this(virtualHosts, memoryBudgetBytes, Long.MAX_VALUE, 0, names,
                 List.of(), null, AddressSettings.NONE, Map.of(), null);
     }
 
     public BrokerConfig withMaxTransactionBytes(long bytes) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, bytes, names, formats, participant, addressSettings,
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, bytes, transactionTimeoutMillis,
+                names, formats, participant, addressSettings,
                 virtualHostLimits, filters);
     }
 
+    public BrokerConfig withTransactionTimeoutMillis(long millis) {
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, millis, names, formats,
+                participant, addressSettings, virtualHostLimits, filters);
+    }
+
     public BrokerConfig withFormats(List<MessageFormat> all) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, names, all, participant,
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
+                names, all, participant,
                 addressSettings, virtualHostLimits, filters);
     }
 
     public BrokerConfig withParticipant(CompletionParticipant other) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, names, formats, other,
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
+                names, formats, other,
                 addressSettings, virtualHostLimits, filters);
     }
 
     public BrokerConfig withAddressSettings(AddressSettings settings) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, names, formats, participant,
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
+                names, formats, participant,
                 settings, virtualHostLimits, filters);
     }
 
     public BrokerConfig withVirtualHostLimits(Map<String, AddressLimits> limits) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, names, formats, participant,
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
+                names, formats, participant,
                 addressSettings, limits, filters);
     }
 
     public BrokerConfig withFilters(Function<String, MessageFilter> parser) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, names, formats, participant,
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
+                names, formats, participant,
                 addressSettings, virtualHostLimits, parser);
     }
 

@@ -35,6 +35,7 @@ import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
 import io.sluicemq.broker.queue.context.QueueMetricsRecorder;
 import io.sluicemq.broker.queue.dispatch.AckHandler;
+import io.sluicemq.broker.queue.dispatch.ConsumerTimeoutMonitor;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.dispatch.RedeliveryScheduler;
 import io.sluicemq.broker.queue.enqueue.EnqueueHandler;
@@ -112,6 +113,7 @@ public final class Queue implements QueueContext {
     private final EnqueueHandler enqueueHandler;
     private final PagedEntryMapper mapper;
     private final QueueExpiryTimer expiryTimer;
+    private final ConsumerTimeoutMonitor consumerTimeouts = new ConsumerTimeoutMonitor(this);
     private final SlowConsumerDetector slowConsumers;
     private boolean removed;
     /** Whether it was recovered from a tombstone, so that {@link #start} removes it again. */
@@ -200,6 +202,11 @@ public final class Queue implements QueueContext {
     public void deadLetterSettings(DeadLetterSettings settings) {
         effectiveOptions.publish(options.withDefaults(settings));
         redeliveries.reschedule();
+    }
+
+    /** Applies the address setting, in milliseconds. Call on the queue's loop, or before the queue is routable. */
+    public void consumerTimeout(long millis) {
+        consumerTimeouts.configure(spec.arguments(), millis);
     }
 
     @Override
@@ -849,6 +856,7 @@ public final class Queue implements QueueContext {
     @Override
     public void onSettled(QueueEntry entry, Outcome outcome, Completion completion, boolean committed) {
         assert loop.isCurrent();
+        consumerTimeouts.onSettled(entry);
         QueueConsumer consumer = entry.consumer;
         boolean requeued = acks.settle(entry, outcome, completion, committed);
         if (removed) {
@@ -931,6 +939,7 @@ public final class Queue implements QueueContext {
 
     @Override
     public void onDispatched(QueueEntry entry) {
+        consumerTimeouts.onDispatched(entry);
         if (links != null) {
             links.demand().onDispatched(entry);
         }

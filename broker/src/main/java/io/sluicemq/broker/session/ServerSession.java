@@ -42,6 +42,7 @@ import io.sluicemq.broker.metrics.ProtocolCounters;
 import io.sluicemq.broker.metrics.SlowConsumerReporter;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeSpec;
@@ -58,6 +59,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 
 /** The broker's side of one client connection to a virtual host. Owned by the connection's loop. */
 @LoopOwned
@@ -265,7 +267,8 @@ public final class ServerSession
 
     @Override
     public void declareExchange(ExchangeSpec exchange, Callback<Void> callback) {
-        if (rejectIf(authorizer.declareExchange(exchange), callback)) {
+        if (rejectIf(authorizer.declareExchange(exchange), callback)
+                || rejectIf(ArgumentValidator.EXCHANGE.check(exchange.name(), host.name(), exchange.arguments()), callback)) {
             return;
         }
         CrossLoopCallback<Void> response = crossLoop(authorizer.trackOwnership(exchange, callback));
@@ -307,7 +310,8 @@ public final class ServerSession
 
     @Override
     public void bind(BindingSpec binding, Callback<Void> callback) {
-        if (rejectIf(authorizer.bind(binding), callback)) {
+        if (rejectIf(authorizer.bind(binding), callback)
+                || rejectIf(ArgumentValidator.BINDING.check(binding.source(), host.name(), binding.arguments()), callback)) {
             return;
         }
         CrossLoopCallback<Void> response = crossLoop(callback);
@@ -357,7 +361,8 @@ public final class ServerSession
     }
 
     private void declareQueue(QueueSpec queue, TopologyWriter.InitialBinding bound, Callback<QueueStatus> callback) {
-        if (rejectIf(authorizer.declareQueue(queue, bound), callback)) {
+        if (rejectIf(authorizer.declareQueue(queue, bound), callback)
+                || rejectIf(ArgumentValidator.QUEUE.check(queue.name(), host.name(), queue.arguments()), callback)) {
             return;
         }
         CrossLoopCallback<QueueStatus> response = crossLoop(callback);
@@ -647,7 +652,22 @@ public final class ServerSession
 
     @Override
     public Transaction beginTransaction() {
-        return new LocalTransaction(this, context);
+        return beginTransaction(this::requestClose);
+    }
+
+    @Override
+    public Transaction beginTransaction(Consumer<String> onTimeout) {
+        return new LocalTransaction(this, context, onTimeout);
+    }
+
+    @Override
+    public long transactionTimeoutMillis() {
+        return host.transactionTimeoutMillis();
+    }
+
+    @Override
+    public boolean isBlocked() {
+        return alarm.isBlocked();
     }
 
     @Override
@@ -685,7 +705,8 @@ public final class ServerSession
     @Override
     public void subscribe(ConsumerSpec consumerSpec, ConsumerTarget target, Callback<ConsumerHandle> callback) {
         usesNoLocal |= consumerSpec.noLocal();
-        if (rejectIf(authorizer.read(consumerSpec.queue()), callback)) {
+        if (rejectIf(authorizer.read(consumerSpec.queue()), callback)
+                || rejectIf(ArgumentValidator.CONSUMER.check(consumerSpec.queue(), host.name(), consumerSpec.arguments()), callback)) {
             return;
         }
         QueueProxy proxy = accessibleQueue(consumerSpec.queue(), callback);
@@ -725,6 +746,13 @@ public final class ServerSession
 
     @Override
     public void get(String name, boolean settled, DeliveryConstraint constraint, Callback<Delivery> callback) {
+        get(name, settled, constraint, reason -> requestClose("acknowledgement timed out. " + reason), callback);
+    }
+
+    @Override
+    public void get(
+            String name, boolean settled, DeliveryConstraint constraint, Consumer<String> onAckTimeout,
+            Callback<Delivery> callback) {
         if (rejectIf(authorizer.read(name), callback)) {
             return;
         }
@@ -736,7 +764,8 @@ public final class ServerSession
         ConsumerSpec once = new ConsumerSpec(
                 name, "", settled, false, false, 0, false, 0,
                 admin ? Map.of(QueueConsumer.ADMIN_ARGUMENT, true) : Map.of());
-        QueueConsumer consumer = new QueueConsumer(once, new GetTarget(constraint, callback), context.loop, this);
+        QueueConsumer consumer = new QueueConsumer(
+                once, new GetTarget(constraint, onAckTimeout, callback), context.loop, this);
         proxy.run(context.loop, () -> {
             Queue queue = proxy.queue();
             if (queue.isRemoved()) {
@@ -751,7 +780,13 @@ public final class ServerSession
     }
 
     /** Receives the single message of a get. */
-    private record GetTarget(DeliveryConstraint constraint, Callback<Delivery> callback) implements ConsumerTarget {
+    private record GetTarget(DeliveryConstraint constraint, Consumer<String> onTimeout, Callback<Delivery> callback)
+            implements ConsumerTarget {
+
+        @Override
+        public void onAckTimeout(String reason) {
+            onTimeout.accept(reason);
+        }
 
         @Override
         public void deliver(Delivery delivery) {

@@ -72,6 +72,12 @@ public final class LocalTransaction implements Transaction {
 
         long maxTransactionBytes();
 
+        /** Returns 0 if transactions never time out. */
+        long transactionTimeoutMillis();
+
+        /** Whether the broker prevents the client from continuing its transactions. */
+        boolean isBlocked();
+
         boolean isAdmin();
 
         /** Whether the session has created a consumer that must not receive the session's own messages. */
@@ -83,13 +89,24 @@ public final class LocalTransaction implements Transaction {
 
     private final Owner session;
     private final LoopContext here;
+    private final TransactionIdleTimer idleTimer;
     private TransactionBuffer uncommitted;
     private List<PendingSettlement> settlements = new ArrayList<>();
 
-    public LocalTransaction(Owner session, LoopContext here) {
+    public LocalTransaction(Owner session, LoopContext here, Consumer<String> onTimeout) {
         this.here = here;
         this.session = session;
         this.uncommitted = new TransactionBuffer(session, here);
+        this.idleTimer = new TransactionIdleTimer(session, here.loop, () -> {
+            long millis = session.transactionTimeoutMillis();
+            uncommitted.abort("idle milliseconds in a transaction", "limits.transaction-timeout", millis);
+            onTimeout.accept("transaction timed out after " + millis + " ms of inactivity and was rolled back");
+        });
+    }
+
+    @Override
+    public void markActive() {
+        idleTimer.restart();
     }
 
     @Override
@@ -99,6 +116,7 @@ public final class LocalTransaction implements Transaction {
             // Direct replies bypass queues and cannot be transactional.
             return session.publish(message, null, null);
         }
+        markActive();
         int found = session.route(message);
         if (found > 0) {
             uncommitted.add(new PendingPublish(
@@ -121,15 +139,18 @@ public final class LocalTransaction implements Transaction {
 
     @Override
     public void retain(Message message, Consumer<Message> onCommitted) {
+        markActive();
         uncommitted.retain(message.sizeBytes(), () -> onCommitted.accept(message));
     }
 
     @Override
     public void settle(List<Delivery> deliveries, Delivery.Outcome outcome) {
+        markActive();
         settlements.add(new PendingSettlement(List.copyOf(deliveries), outcome));
     }
 
     private TransactionBuffer reset() {
+        idleTimer.stop();
         TransactionBuffer ended = uncommitted;
         uncommitted = new TransactionBuffer(session, here);
         settlements = new ArrayList<>();

@@ -438,6 +438,7 @@ public final class TopologyWriter {
                 spec, options, host.name(), owned ? session : null, context.loop, host.effects(context.loop.index()),
                 host.newAccount(spec, context.loop));
         queue.deadLetterSettings(host.deadLetterSettings(spec));
+        queue.consumerTimeout(host.consumerTimeoutMillis(spec));
         TopologyRecord record = null;
         if (home.journal() != null && options.durable() && !owned) {
             queue.enableJournaling(host.newQueueId());
@@ -613,6 +614,7 @@ public final class TopologyWriter {
                 host.effects(context.loop.index()),
                 host.newAccount(each.spec(), context.loop));
         queue.deadLetterSettings(host.deadLetterSettings(each.spec()));
+        queue.consumerTimeout(host.consumerTimeoutMillis(each.spec()));
         queue.enableJournaling(each.id());
         return new QueueProxy(queue, context, each.declaredBy());
     }

@@ -330,6 +330,10 @@ public final class VirtualHost implements RoutingView {
         });
     }
 
+    long consumerTimeoutMillis(QueueSpec queue) {
+        return settings.get().consumerTimeoutMillisOf(queue);
+    }
+
     DeadLetterSettings deadLetterSettings(QueueSpec queue) {
         return settings.get().deadLetterSettingsOf(queue);
     }
@@ -387,6 +391,7 @@ public final class VirtualHost implements RoutingView {
             AddressLimits limits = queueLimits.limitsOf(queue.spec());
             proxy.run(home.loop, () -> {
                 queue.deadLetterSettings(next.deadLetterSettingsOf(queue.spec()));
+                queue.consumerTimeout(next.consumerTimeoutMillisOf(queue.spec()));
                 queue.limits(limits);
             });
         }
@@ -421,6 +426,10 @@ public final class VirtualHost implements RoutingView {
 
     public long maxTransactionBytes() {
         return config.maxTransactionBytes();
+    }
+
+    public long transactionTimeoutMillis() {
+        return config.transactionTimeoutMillis();
     }
 
     public TopologyWriter topology() {

@@ -39,7 +39,7 @@ class RedeliveryTest {
     private void configureDelay(long millis) {
         RedeliveryBackoff backoff = new RedeliveryBackoff(millis, 2.0, 3000L);
         broker.engine.addressSettings(new AddressSettings(List.of(new AddressSettings.Rule(
-                "q", null, null, null, null, null, null, null, null, null, null, backoff, null))));
+                "q", null, null, null, null, null, null, null, null, null, null, backoff, null, null))));
         broker.settle();
     }
 

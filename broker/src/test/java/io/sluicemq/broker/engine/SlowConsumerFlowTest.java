@@ -124,7 +124,7 @@ class SlowConsumerFlowTest {
         at.rules(new AddressSettings(List.of(new AddressSettings.Rule(
                 "q", null, 1_000L, AddressFullPolicy.BLOCK, null, null, TimeUnit.SECONDS.toNanos(2), null, null, null,
                 null, RedeliveryBackoff.UNSET,
-                count(SlowConsumerPolicy.FLOW, 10)))));
+                count(SlowConsumerPolicy.FLOW, 10), null))));
         at.client.declares("q", Map.of());
         at.closingConsumer(at.client, "q", 5);
         at.publish("q", 20);

@@ -92,6 +92,13 @@ public final class AddressConfigKeys {
                     + " entry sets it.")
             .example("pause");
 
+    public static final Option<Duration> CONSUMER_TIMEOUT = Option.of(
+                    "consumer-timeout",
+                    LimitConfigKeys.OPTIONAL_TIMEOUT,
+                    "Maximum time to acknowledge a delivery. After it, the consumer's channel or link is closed and its"
+                            + " messages are requeued. The argument `x-consumer-timeout` takes precedence.")
+            .example("30m");
+
     public static final Option<Integer> MAX_DELIVERY_ATTEMPTS = Option.of(
             "max-delivery-attempts",
             OptionType.INT.orNone(DeadLetterSettings.UNLIMITED),
@@ -245,6 +252,7 @@ public final class AddressConfigKeys {
                     PAGE_LIMIT_BYTES,
                     BLOCK_TIMEOUT,
                     UNCOOPERATIVE_PRODUCERS,
+                    CONSUMER_TIMEOUT,
                     MAX_DELIVERY_ATTEMPTS,
                     REDELIVERY_DELAY,
                     REDELIVERY_DELAY_MULTIPLIER,

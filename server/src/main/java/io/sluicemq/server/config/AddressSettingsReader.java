@@ -143,7 +143,8 @@ final class AddressSettingsReader {
                         settings.find(AddressConfigKeys.REDELIVERY_DELAY).map(Duration::toMillis).orElse(null),
                         settings.find(AddressConfigKeys.REDELIVERY_DELAY_MULTIPLIER).orElse(null),
                         settings.find(AddressConfigKeys.MAX_REDELIVERY_DELAY).map(Duration::toMillis).orElse(null)),
-                consumer);
+                consumer,
+                settings.find(AddressConfigKeys.CONSUMER_TIMEOUT).map(Duration::toMillis).orElse(null));
     }
 
     private static void checkRedelivery(PatternEntry section, List<PatternEntry> all, List<ConfigProblem> problems) {

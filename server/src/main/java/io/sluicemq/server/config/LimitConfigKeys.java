@@ -79,6 +79,20 @@ public final class LimitConfigKeys {
             .atLeast(1L)
             .defaultsTo(1L << 30);
 
+    /** A timeout, where {@code none} is represented as zero. */
+    static final OptionType<Duration> OPTIONAL_TIMEOUT = OptionType.DURATION
+            .where(
+                    "a duration from 1ms to 365d",
+                    duration -> duration.compareTo(Duration.ofDays(365)) <= 0 && duration.toMillis() > 0)
+            .orNone(Duration.ZERO);
+
+    public static final Option<Duration> TRANSACTION_TIMEOUT = Option.of(
+                    "transaction-timeout",
+                    OPTIONAL_TIMEOUT,
+                    "Maximum time that a transaction with publishes or acknowledgements may be idle before it is"
+                            + " rolled back.")
+            .defaultsTo(Duration.ofMinutes(30));
+
     private static final int DEFAULT_MESSAGE_MEMORY_PERCENT = 40;
 
     public static final Option<Long> MESSAGE_MEMORY = Option.of(
@@ -124,6 +138,7 @@ public final class LimitConfigKeys {
             HEARTBEAT,
             MAX_MESSAGE_SIZE,
             MAX_TRANSACTION_SIZE,
+            TRANSACTION_TIMEOUT,
             MESSAGE_MEMORY,
             TOPOLOGY_MEMORY,
             CONNECTION_MEMORY);

@@ -8,6 +8,7 @@ import java.time.Duration;
  *
  * @param maxLoginFailures per minute and client address
  * @param heartbeat whole seconds; zero disables heartbeats
+ * @param transactionTimeout zero disables the timeout
  */
 public record LimitsConfig(
         int maxConnections,
@@ -19,6 +20,7 @@ public record LimitsConfig(
         Duration heartbeat,
         int maxMessageSize,
         long maxTransactionSize,
+        Duration transactionTimeout,
         long messageMemory,
         long topologyMemory,
         long connectionMemory) {
@@ -34,6 +36,7 @@ public record LimitsConfig(
                 limits.get(LimitConfigKeys.HEARTBEAT),
                 Math.toIntExact(limits.get(LimitConfigKeys.MAX_MESSAGE_SIZE)),
                 limits.get(LimitConfigKeys.MAX_TRANSACTION_SIZE),
+                limits.get(LimitConfigKeys.TRANSACTION_TIMEOUT),
                 limits.get(LimitConfigKeys.MESSAGE_MEMORY),
                 limits.get(LimitConfigKeys.TOPOLOGY_MEMORY),
                 limits.get(LimitConfigKeys.CONNECTION_MEMORY));

@@ -96,6 +96,7 @@ class ServerConfigTest {
                   heartbeat: 2m
                   max-message-size: 10MB
                   max-transaction-size: 2MiB
+                  transaction-timeout: none
                   message-memory: 25%
                 """);
 
@@ -122,7 +123,7 @@ class ServerConfigTest {
         assertThat(config.limits())
                 .isEqualTo(new LimitsConfig(
                         10, 5, Duration.ofMillis(500), 7, 65535, 1 << 20, Duration.ofMinutes(2), 10_000_000, 2 << 20,
-                        memory, topologyMemory, connectionMemory));
+                        Duration.ZERO, memory, topologyMemory, connectionMemory));
     }
 
     @Test

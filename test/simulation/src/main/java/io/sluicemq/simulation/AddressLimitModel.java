@@ -127,7 +127,7 @@ final class AddressLimitModel {
                 policy, random.nextBoolean() ? null : oneOf(random, 0, 50, 80, 100),
                 policy == AddressFullPolicy.PAGE && !cycles ? bytes(oneOf(random, 0, 4000, 30_000)) : null,
                 random.nextInt(3) > 0 ? null : oneOf(random, 1, 50, 1000) * MILLI, null, null, null, null,
-                RedeliveryBackoff.UNSET, consumers);
+                RedeliveryBackoff.UNSET, consumers, null);
     }
 
     /** Chooses a policy compatible with the slow consumer policy. */

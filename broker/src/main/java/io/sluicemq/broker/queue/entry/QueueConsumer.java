@@ -8,6 +8,7 @@ import io.sluicemq.api.DeliveryConstraint;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.base.Loop;
+import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.function.Predicate;
 
@@ -67,6 +68,9 @@ public final class QueueConsumer {
     /** For a scanning consumer: whether unscanned messages may exist. */
     public boolean mayMatch = true;
     public boolean inRotation;
+
+    /** Its own {@code x-consumer-timeout}; 0 if the timeout of the queue applies. */
+    public final long timeoutMillis;
     public final UnsentDeliveries unsent = new UnsentDeliveries();
     /** Null until its first unacknowledged delivery, and without paging. */
     public UnackedAllowance allowance;
@@ -84,6 +88,7 @@ public final class QueueConsumer {
         this.constraint = sink.constraint();
         this.clientLoop = clientLoop;
         this.client = client;
+        this.timeoutMillis = ArgumentValidator.consumerTimeoutMillis(spec.arguments(), 0);
         this.credit = isPresettled() || spec.prefetch() == 0 ? UNLIMITED : spec.prefetch();
         this.limit = spec.credit() == ConsumerSpec.CreditMode.LIMIT ? 0 : Long.MAX_VALUE;
         this.stoppedByLimit = limit == 0;

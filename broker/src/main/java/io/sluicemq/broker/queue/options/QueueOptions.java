@@ -36,13 +36,14 @@ import java.util.function.Function;
  * qpid.exclusivity_policy    NONE, CONNECTION; others are rejected
  * qpid.priorities, x-qpid-priorities           levels, 1 to 256
  * qpid.max_count, qpid.max_size                as x-max-length, x-max-length-bytes
- * qpid.policy_type           ring (drop-head), reject (reject-publish)
+ * qpid.policy_type           ring (drop-head), reject (reject-publish, default)
  * x-qpid-maximum-delivery-count                as x-delivery-limit, counting the last delivery; 0 for none
  * no-local                   boolean                     drops messages published by the owning connection
  * x-filter                   selector                    only matching messages are routed to the queue
  * x-no-local                 client ID                   messages from this client are not routed to the queue
  * </pre>
  *
+ * {@link ArgumentValidator} handles {@code x-consumer-timeout} and the unsupported arguments of other brokers.
  * Other arguments are stored and compared on redeclaration but have no effect, as clients expect. Unknown
  * {@code qpid.} and {@code x-qpid-} arguments are rejected, because they would change the queue's behaviour.
  */
@@ -220,7 +221,9 @@ public record QueueOptions(
                     case "reject-publish-dlx" -> OverflowPolicy.REJECT_PUBLISH_DLX;
                     default -> OverflowPolicy.DROP_HEAD;
                 };
-        if (in.has("qpid.policy_type") && in.oneOf("qpid.policy_type", "ring", "ring", "reject").equals("reject")) {
+        // Qpid rejects by default, so its limits alone must not discard accepted messages.
+        boolean qpidLimit = (in.has("qpid.max_count") || in.has("qpid.max_size")) && !in.has("x-overflow");
+        if (in.oneOf("qpid.policy_type", qpidLimit ? "reject" : "ring", "ring", "reject").equals("reject")) {
             overflow = OverflowPolicy.REJECT_PUBLISH;
         }
 
@@ -377,7 +380,11 @@ public record QueueOptions(
 
         long first(String name, String otherName) throws InvalidQueueArgumentException {
             long value = number(name, NONE, 0, Long.MAX_VALUE);
-            return value != NONE ? value : number(otherName, NONE, 0, Long.MAX_VALUE);
+            if (value != NONE) {
+                return value;
+            }
+            long qpidValue = number(otherName, NONE, 0, Long.MAX_VALUE);
+            return qpidValue == 0 ? NONE : qpidValue; // in Qpid, 0 means unlimited
         }
 
         void rejectUnsupported() throws InvalidQueueArgumentException {

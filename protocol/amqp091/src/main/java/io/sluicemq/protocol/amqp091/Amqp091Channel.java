@@ -341,7 +341,8 @@ final class Amqp091Channel {
             return;
         }
         if (transaction == null) {
-            transaction = new ChannelTransaction(connection.session());
+            transaction = new ChannelTransaction(
+                    connection.session(), reason -> fail(ReplyCode.PRECONDITION_FAILED, 0, reason));
         }
         FrameEncoder.txSelectOk(connection.out(), number);
     }

@@ -222,6 +222,11 @@ final class ChannelConsumeHandler {
         limiter.dispatch();
     }
 
+    /** Closes the channel with RabbitMQ's reply code and text. No method caused the close. */
+    void onAckTimeout(String reason) {
+        precondition(0, "delivery acknowledgement on channel " + channel.number() + " timed out. " + reason);
+    }
+
     long sentBytes() {
         return connection.sentBytes();
     }
@@ -442,6 +447,7 @@ final class ChannelConsumeHandler {
                         queue,
                         method.noAck(),
                         constraint(),
+                        this::onAckTimeout,
                         channel.<Delivery>request(MethodId.BASIC_GET, this::onGetResult).onLateResult(delivery -> {
                             if (delivery != null && !delivery.settled()) {
                                 delivery.settle(Outcome.RELEASED);

@@ -120,6 +120,11 @@ final class ChannelConsumer implements ConsumerTarget, OutputFlushListener {
     }
 
     @Override
+    public void onAckTimeout(String reason) {
+        consumeHandler.onAckTimeout(reason);
+    }
+
+    @Override
     public long sentBytes() {
         return consumeHandler.sentBytes();
     }

@@ -9,6 +9,7 @@ import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.Consumer;
 
 /**
  * A transactional channel's state since its last commit or rollback (class tx). The broker buffers the work; this class
@@ -20,15 +21,17 @@ final class ChannelTransaction {
     private record PendingAck(long tag, Delivery delivery, ChannelConsumer consumer) {}
 
     private final BrokerSession session;
+    private final Consumer<String> onTimeout;
     private BrokerSession.Transaction transaction;
     private List<PendingAck> pendingAcks = new ArrayList<>(0);
     private List<PendingAck> committing = new ArrayList<>(0);
     private List<Message> unroutable = new ArrayList<>(0);
     private List<Delivery> group = new ArrayList<>(0);
 
-    ChannelTransaction(BrokerSession session) {
+    ChannelTransaction(BrokerSession session, Consumer<String> onTimeout) {
+        this.onTimeout = onTimeout;
         this.session = session;
-        this.transaction = session.beginTransaction();
+        this.transaction = session.beginTransaction(onTimeout);
     }
 
     /** Returns the same values as {@link BrokerSession#publish}. */
@@ -63,7 +66,7 @@ final class ChannelTransaction {
         BrokerSession.Transaction committed = transaction;
         committing = pendingAcks;
         pendingAcks = new ArrayList<>(0);
-        transaction = session.beginTransaction();
+        transaction = session.beginTransaction(onTimeout);
         committed.commit(callback);
     }
 
@@ -93,7 +96,7 @@ final class ChannelTransaction {
     UnackedDeliveries rollback() {
         unroutable = new ArrayList<>(0);
         UnackedDeliveries settled = discard();
-        transaction = session.beginTransaction();
+        transaction = session.beginTransaction(onTimeout);
         return settled;
     }
 

@@ -399,6 +399,18 @@ final class StubBrokerSession implements Broker, BrokerSession {
     }
 
     @Override
+    public void get(
+            String queue, boolean settled, DeliveryConstraint constraint, Consumer<String> onAckTimeout,
+            Callback<Delivery> callback) {
+        get(queue, settled, constraint, callback);
+    }
+
+    @Override
+    public FakeTransaction beginTransaction(Consumer<String> onTimeout) {
+        return beginTransaction();
+    }
+
+    @Override
     public FakeTransaction beginTransaction() {
         FakeTransaction transaction = new FakeTransaction();
         transactions.add(transaction);
@@ -429,6 +441,9 @@ final class StubBrokerSession implements Broker, BrokerSession {
         public void retain(Message message, Consumer<Message> onCommitted) {
             onCommitted.accept(message);
         }
+
+        @Override
+        public void markActive() {}
 
         @Override
         public void rollback() {

@@ -226,7 +226,16 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, Transaction
         String reason = "link stolen: another link named '" + name + "' was attached";
         refuse(LinkError.STOLEN, reason);
         detach(new ErrorCondition(LinkError.STOLEN, reason));
+        releaseDetached(LinkEndCause.DETACHED);
     }
+
+    /** Returns whether the link has {@link DetachedDeliveries}. */
+    boolean hasDetachedDeliveries() {
+        return false;
+    }
+
+    /** Suspends or requeues the {@link DetachedDeliveries}, if any. */
+    void releaseDetached(LinkEndCause cause) {}
 
     final boolean isStolen() {
         return stolen;
@@ -267,6 +276,16 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, Transaction
         connection().links().outcome(connection().loop(), claim.key(), delivery, outcome);
     }
 
+    /** Forwards a consumer timeout to the current owner of the suspended state. */
+    final void forwardAckTimeout(String reason) {
+        connection().links().ackTimeout(connection().loop(), claim.key(), reason);
+    }
+
+    /** Called when a delivery sent by a previous link exceeds the consumer timeout. */
+    void onSuspendedAckTimeout(String reason) {
+        throw new IllegalStateException("this link type has no suspended outgoing deliveries");
+    }
+
     void onClaimGranted(SuspendedLinkState state) {
         throw new IllegalStateException("this link type does not claim its name");
     }
@@ -286,6 +305,11 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, Transaction
         public void onGranted(SuspendedLinkState state) {
             claimGranted = true;
             onClaimGranted(state);
+        }
+
+        @Override
+        public void onAckTimeout(String reason) {
+            onSuspendedAckTimeout(reason);
         }
 
         @Override
@@ -370,7 +394,9 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, Transaction
 
     final void onReleased() {
         released = true;
-        session.freeName(this);
+        if (!hasDetachedDeliveries()) {
+            session.freeName(this);
+        }
         if (phase == Phase.DETACH_RECEIVED) {
             phase = Phase.ENDED;
             if (!attachSent) {

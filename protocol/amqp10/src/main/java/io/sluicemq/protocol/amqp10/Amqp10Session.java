@@ -6,6 +6,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameWriter;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -87,7 +88,7 @@ final class Amqp10Session {
     private int remoteWindow;
     /** The number of outgoing deliveries started. Delivery IDs are its low 32 bits. */
     private long deliveries;
-    /** Revoked deliveries by cause; null until the broker detaches a consumer link. */
+    /** Revoked deliveries by cause; null until the first is revoked. */
     private Map<Amqp10Error, RevokedDeliveries> revoked;
     private int latestIncomingDelivery;
     private boolean anyIncomingDelivery;
@@ -476,7 +477,7 @@ final class Amqp10Session {
         return deliveries + (deliveryId - (int) deliveries);
     }
 
-    /** Records a delivery revoked by a broker-initiated detach, which the receiver may not have seen yet. */
+    /** Records a delivery that the receiver can no longer acknowledge. The reason must be a constant. */
     void onRevoked(int deliveryId, Amqp10Error reason) {
         if (releasing) {
             return; // no further dispositions are processed
@@ -576,6 +577,7 @@ final class Amqp10Session {
             revoked.values().forEach(ids -> connection.addLinkBytes(-ids.bytes()));
             revoked = null;
         }
+        sent.forEach(each -> each.link().releaseDetached(LinkEndCause.SESSION_ENDED));
         unreleasedLinks++; // prevents completion until this method has finished
         for (Amqp10Link link : allLinks()) {
             link.releaseWithSession(orderly);

@@ -21,6 +21,7 @@ import java.util.Map;
 import org.apache.qpid.protonj2.types.Binary;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
+import org.apache.qpid.protonj2.types.messaging.Modified;
 import org.apache.qpid.protonj2.types.transactions.TransactionErrors;
 import org.apache.qpid.protonj2.types.transactions.TransactionalState;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
@@ -47,6 +48,12 @@ final class Amqp10TransactionRegistry {
     static final Amqp10Error LINK_DETACHED = new Amqp10Error(
             LinkError.DETACH_FORCED,
             "a delivery acknowledged in this transaction was revoked because its link was detached");
+
+    static final Amqp10Error ACK_TIMEOUT = new Amqp10Error(
+            AmqpError.PRECONDITION_FAILED, "a delivery in this transaction was revoked by the consumer timeout");
+
+    private static final Amqp10Error TIMED_OUT = new Amqp10Error(
+            TransactionErrors.TRANSACTION_TIMEOUT, "a delivery was revoked because its transaction timed out");
 
     private final Amqp10Connection connection;
     private final Map<Long, Transaction> open = new HashMap<>();
@@ -96,7 +103,7 @@ final class Amqp10TransactionRegistry {
     void setRollbackOnly(ConsumerLink link) {
         for (Transaction each : open.values()) {
             if (each.retired.containsKey(link)) {
-                each.setRollbackOnly(SLOW_CONSUMER);
+                each.setRollbackOnly(link.revocation());
             }
         }
     }
@@ -109,10 +116,10 @@ final class Amqp10TransactionRegistry {
         }
     }
 
-    /** Requeues a disconnected slow consumer's deliveries that have uncommitted outcomes. */
+    /** Requeues a disconnected consumer's deliveries that have uncommitted outcomes. */
     void revoke(ConsumerLink link) {
         for (Transaction each : open.values()) {
-            each.revoke(link);
+            each.revoke(link, link.revocation());
         }
     }
 
@@ -131,7 +138,7 @@ final class Amqp10TransactionRegistry {
 
         private final long number;
         private final TransactionCoordinatorLink coordinator;
-        private final BrokerSession.Transaction work = connection.client().beginTransaction();
+        private final BrokerSession.Transaction work = connection.client().beginTransaction(this::onTimeout);
         /** Uncommitted outcomes, grouped by link so that one link's deliveries can be revoked. */
         private final Map<ConsumerLink, List<Retired>> retired = new LinkedHashMap<>();
         private final TransactionalState accepted;
@@ -193,16 +200,26 @@ final class Amqp10TransactionRegistry {
             }
         }
 
+        /** The ID stays valid, so that the discharge can report the timeout (part 4, §4.5.8). */
+        private void onTimeout(String reason) {
+            setRollbackOnly(new Amqp10Error(TransactionErrors.TRANSACTION_TIMEOUT, reason));
+            List.copyOf(retired.keySet()).forEach(link -> revoke(link, TIMED_OUT));
+        }
+
         /** Requeues immediately instead of at discharge, because other consumers may be waiting. */
-        private void revoke(ConsumerLink link) {
+        private void revoke(ConsumerLink link, Amqp10Error reason) {
             List<Retired> taken = retired.remove(link);
             if (taken == null) {
                 return;
             }
             for (Retired each : taken) {
-                link.session().sent().remove(each.sent.id());
+                if (link.attached() && !each.settled) {
+                    link.outcomes().onOutcomeFinal(each.sent, new Modified().setDeliveryFailed(true));
+                } else {
+                    link.removeSettled(each.sent);
+                }
                 if (!each.settled) {
-                    link.session().onRevoked(each.sent.id(), SLOW_CONSUMER); // may be acknowledged again later
+                    link.session().onRevoked(each.sent.id(), reason); // may be acknowledged again later
                 }
                 connection.settleLater(each.sent.delivery(), Outcome.REQUEUED);
             }
@@ -211,6 +228,7 @@ final class Amqp10TransactionRegistry {
 
         /** Adds an outcome. On commit, {@code state} is echoed to the receiver unless it has settled the delivery. */
         void retire(OutgoingDelivery sent, Outcome outcome, DeliveryState state, boolean settled) {
+            work.markActive();
             connection.addMemoryBytes(RETIRED_BYTES);
             List<Retired> ofLink = retired.computeIfAbsent(sent.link(), link -> new ArrayList<>());
             ofLink.add(new Retired(retirements++, sent, outcome, state, settled));
@@ -226,11 +244,16 @@ final class Amqp10TransactionRegistry {
             undoRetirements();
         }
 
-        /** Requeues deliveries that the receiver has settled or detached from; the rest stay with the receiver. */
+        /** Requeues deliveries that the receiver has settled or can no longer settle; it keeps the rest. */
         private void undoRetirements() {
             for (Retired each : inOrder()) {
-                if (each.settled || each.sent.isRemotelySettled() || !each.sent.link().attached()) {
-                    each.sent.link().session().sent().remove(each.sent.id());
+                ConsumerLink link = each.sent.link();
+                boolean settled = each.settled || each.sent.isRemotelySettled();
+                if (settled || !(link.attached() || link.hasDetachedDeliveries())) {
+                    link.removeSettled(each.sent);
+                    if (!settled) {
+                        link.session().onRevoked(each.sent.id(), LINK_DETACHED);
+                    }
                     connection.settleLater(each.sent.delivery(), Outcome.REQUEUED);
                 } else {
                     each.sent.clearOutcomePending();

@@ -51,8 +51,8 @@ final class ConsumerDispositionHandler {
                         "disposition refers to an unknown transaction"));
                 return;
             }
-            if (link.isDisconnectedAsSlow()) {
-                transaction.setRollbackOnly(Amqp10TransactionRegistry.SLOW_CONSUMER); // the delivery is about to be revoked
+            if (link.revocation() != null) {
+                transaction.setRollbackOnly(link.revocation()); // the delivery is about to be revoked
                 return;
             }
             DeliveryState remoteState = (DeliveryState) transactional.getOutcome();
@@ -63,7 +63,7 @@ final class ConsumerDispositionHandler {
             if (outcome != null) {
                 sent.markOutcomePending();
                 if (disposition.getSettled()) {
-                    session().sent().remove(sent.id());
+                    link.removeSettled(sent);
                 }
                 transaction.retire(sent, outcome, remoteState, disposition.getSettled());
             }
@@ -71,7 +71,7 @@ final class ConsumerDispositionHandler {
         }
         Outcome outcome = outcome(state);
         if (disposition.getSettled()) {
-            session().sent().remove(sent.id());
+            link.removeSettled(sent);
             sent.delivery().settle(outcome == null ? defaultOutcome() : outcome);
         } else if (outcome != null) {
             sent.markOutcomePending();
@@ -116,6 +116,9 @@ final class ConsumerDispositionHandler {
      * @param orderly whether the peer knows which deliveries it received
      */
     Outcome outcomeAtLinkEnd(TerminusExpiryPolicy expiry, LinkEndCause cause, boolean orderly) {
+        if (Amqp10TransactionRegistry.ACK_TIMEOUT.equals(link.revocation())) {
+            return Outcome.REQUEUED;
+        }
         boolean destroyed = cause.expires(expiry)
                 || expiry == TerminusExpiryPolicy.CONNECTION_CLOSE && !link.connection().running();
         Outcome byDefault = destroyed ? requestedDefaultOutcome() : null;
@@ -128,7 +131,7 @@ final class ConsumerDispositionHandler {
 
     /** Settles the delivery for a receiver that is waiting for confirmation of its outcome. */
     void onOutcomeFinal(OutgoingDelivery sent, DeliveryState state) {
-        session().sent().remove(sent.id());
+        link.removeSettled(sent);
         if (state instanceof Accepted) {
             session().dispositions().acceptOutgoing(sent.id());
         } else {

@@ -9,6 +9,7 @@ import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.DeliveryConstraint;
 import io.sluicemq.api.connection.OutputFlushListener;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
 import io.sluicemq.protocol.amqp10.message.MessageSizeConstraint;
@@ -25,6 +26,7 @@ import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.UnsignedLong;
 import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.messaging.Target;
+import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.Disposition;
@@ -51,6 +53,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
     private static final int MAX_RESOLVE_ATTEMPTS = 20;
 
     private static final Symbol PRIORITY = Symbol.valueOf("priority");
+    private static final Symbol TXN_ID = Symbol.valueOf("txn-id");
 
     private final Attach remoteAttach;
     private final boolean presettles;
@@ -74,7 +77,11 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
     private int attempts;
     private LinkEndCause endCause;
     private boolean orderlyEnd;
-    private boolean disconnectedAsSlow;
+    /** Why the broker revokes all deliveries, including those with uncommitted outcomes; otherwise null. */
+    private Amqp10Error revocation;
+
+    private DetachedDeliveries detached;
+    private TerminusExpiryPolicy expiryPolicy;
     /** If true, there are no deliveries to revoke. */
     private boolean queueDeleted;
 
@@ -180,6 +187,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
             @Override
             public void onSuccess(ResolvedSource found) {
                 node = found;
+                expiryPolicy = found.response().getExpiryPolicy();
                 if (pending()) {
                     subscribe();
                 } else {
@@ -309,6 +317,10 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
 
     @Override
     void flow(Flow flow) {
+        if (flow.getProperties() != null && flow.getProperties().get(TXN_ID) != null) {
+            close(new ErrorCondition(AmqpError.NOT_IMPLEMENTED, "transactional acquisition is not supported"));
+            return;
+        }
         if (pending()) {
             earlyFlow = earlyFlow == null ? flow.copy() : merge(earlyFlow, flow);
             return;
@@ -625,15 +637,37 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
         if (pending()) {
             refuse(AmqpError.RESOURCE_LIMIT_EXCEEDED, TOO_SLOW);
         } else if (attached()) {
-            disconnectedAsSlow = true;
+            revocation = Amqp10TransactionRegistry.SLOW_CONSUMER;
             connection().transactions().setRollbackOnly(this);
             detach(new ErrorCondition(AmqpError.RESOURCE_LIMIT_EXCEEDED, TOO_SLOW));
         }
     }
 
-    /** If true, the link's deliveries can no longer be acknowledged in a transaction. */
-    boolean isDisconnectedAsSlow() {
-        return disconnectedAsSlow;
+    @Override
+    public void onAckTimeout(String reason) {
+        if (isClaimReleased()) {
+            forwardAckTimeout(reason);
+        }
+        revocation = Amqp10TransactionRegistry.ACK_TIMEOUT;
+        connection().transactions().setRollbackOnly(this);
+        if (attached()) {
+            detach(Amqp10Exception.link(revocation.condition(), "delivery acknowledgement timed out. " + reason));
+        } else {
+            connection().transactions().revoke(this);
+            releaseDetached(LinkEndCause.FAILED);
+        }
+    }
+
+    @Override
+    void onSuspendedAckTimeout(String reason) {
+        if (resuming.total() > 0 && !pending()) {
+            onAckTimeout(reason);
+        }
+    }
+
+    /** Returns why the link's deliveries can no longer be acknowledged in a transaction, or null. */
+    Amqp10Error revocation() {
+        return revocation;
     }
 
     @Override
@@ -708,12 +742,13 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
     /** Returns whether unsettled deliveries are retained for a link that reattaches under this name. */
     private boolean retainsUnsettled() {
         return hasClaim()
+                && revocation == null
                 && (endCause == LinkEndCause.DETACHED || endCause == LinkEndCause.SESSION_ENDED
                         || endCause == LinkEndCause.FAILED && isStolen());
     }
 
     private void releaseDeliveries() {
-        if (disconnectedAsSlow) {
+        if (revocation != null) {
             connection().transactions().revoke(this);
         }
         if (current.isResumed()) {
@@ -738,6 +773,41 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
             }
             partly = false;
         }
+        Source source = remoteAttach.getSource();
+        boolean live = endCause == LinkEndCause.DETACHED && endError() == null && revocation == null && !isStolen();
+        if (live && session().isOpen() && source != null && LinkRetention.survivesDetach(source)) {
+            detached = DetachedDeliveries.hold(
+                    this, LinkRetention.seconds(source), () -> releaseDetached(LinkEndCause.FAILED));
+        }
+        if (detached == null) {
+            releaseUnsettled(0);
+        }
+    }
+
+    @Override
+    boolean hasDetachedDeliveries() {
+        return detached != null;
+    }
+
+    @Override
+    void releaseDetached(LinkEndCause cause) {
+        if (detached != null) {
+            long elapsedSeconds = detached.close();
+            detached = null;
+            endCause = cause;
+            releaseUnsettled(elapsedSeconds);
+            releaseClaim(suspended);
+        }
+    }
+
+    final void removeSettled(OutgoingDelivery sent) {
+        if (session().sent().remove(sent.id()) != null && detached != null && detached.onSettled()) {
+            releaseDetached(LinkEndCause.DETACHED);
+        }
+    }
+
+    /** Suspends or settles the deliveries that have no outcome. {@code elapsedSeconds} shortens their retention. */
+    private void releaseUnsettled(long elapsedSeconds) {
         List<SuspendedLinkState.Outgoing> retained = new ArrayList<>();
         session().sent().forEach(sent -> {
             if (sent.link() == this && !sent.isOutcomePending()) {
@@ -747,23 +817,24 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
                 } else {
                     connection().settleLater(
                             sent.delivery(),
-                            outcomes.outcomeAtLinkEnd(node.response().getExpiryPolicy(), endCause, orderlyEnd));
+                            outcomes.outcomeAtLinkEnd(expiryPolicy, endCause, orderlyEnd));
                 }
             }
         });
         resuming.end(retainsUnsettled(), retained);
         if (!retained.isEmpty()) {
-            suspended = new SuspendedLinkState(List.of(), retained, resuming.epoch(),
-                    LinkRetention.seconds(remoteAttach.getSource()));
+            long seconds = LinkRetention.seconds(remoteAttach.getSource());
+            suspended = new SuspendedLinkState(
+                    List.of(), retained, resuming.epoch(), seconds < 0 ? seconds : Math.max(0, seconds - elapsedSeconds));
         }
     }
 
-    /** Also records the revocation if the broker detached the link, since the receiver may not know yet. */
+    /** Also records the revocation, so that a transaction cannot commit a late acknowledgement. */
     private void removeUnsettled(int deliveryId) {
         session().sent().remove(deliveryId);
-        if (disconnectedAsSlow) {
-            session().onRevoked(deliveryId, Amqp10TransactionRegistry.SLOW_CONSUMER);
-        } else if (endCause == LinkEndCause.FAILED && !queueDeleted) {
+        if (revocation != null) {
+            session().onRevoked(deliveryId, revocation);
+        } else if (!queueDeleted) {
             session().onRevoked(deliveryId, Amqp10TransactionRegistry.LINK_DETACHED);
         }
     }
@@ -780,7 +851,9 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
             suspended.discard(connection().loop());
             suspended = null;
         }
-        releaseClaim(suspended);
+        if (detached == null) {
+            releaseClaim(suspended);
+        }
         if (node != null && node.lifetime() == ResolvedSource.QueueLifetime.LOOKED_UP
                 && endCause == LinkEndCause.CLOSED) {
             connection().discardSuspended(this);

@@ -149,9 +149,10 @@ final class IncomingResumeState {
         inSession.forEach(received -> {
             if (received.link() == link) {
                 unsettled.add(received);
+                // Deliveries that were never resumed have no ID in this session.
+                inSession.remove(received.id());
             }
         });
-        unsettled.forEach(received -> inSession.remove(received.id()));
         return unsettled;
     }
 

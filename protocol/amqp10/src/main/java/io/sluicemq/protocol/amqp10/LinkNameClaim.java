@@ -29,6 +29,9 @@ record LinkNameClaim(Key key, Loop loop, MutableLimit maxSuspended, Listener lis
          */
         void onStolen(boolean granted);
 
+        /** A delivery sent by a previous link exceeded the consumer timeout. */
+        void onAckTimeout(String reason);
+
         /** Called when a delivery received by the previous link reaches an outcome. */
         void onOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome);
     }

@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp10;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
@@ -247,5 +248,11 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
             handler.onEnded(endError());
         }
         onReleased();
+    }
+
+    /** A detach would interrupt the whole route; the address statistics count the rejection. */
+    @Override
+    void onPresettledRejected(BrokerError error) {
+        connection().log().debug("Rejected a pre-settled message on link '{}': {}", name(), error);
     }
 }

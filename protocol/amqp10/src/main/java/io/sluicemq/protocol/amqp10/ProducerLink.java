@@ -17,13 +17,16 @@ import io.sluicemq.protocol.amqp10.terminus.AnonymousRelay;
 import io.sluicemq.protocol.amqp10.terminus.DestinationKind;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
 import io.sluicemq.protocol.amqp10.terminus.LinkRetention;
+import io.sluicemq.protocol.amqp10.terminus.OutcomeNegotiator;
 import io.sluicemq.protocol.amqp10.terminus.PublishDestination;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedTarget;
 import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.Set;
+import org.apache.qpid.protonj2.types.Binary;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.UnsignedLong;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
@@ -54,6 +57,7 @@ import org.apache.qpid.protonj2.types.transport.Transfer;
 sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
 
     private static final Symbol DELAYED_DELIVERY = Symbol.valueOf("DELAYED_DELIVERY");
+    private static final Symbol DELIVERY_TAG = Symbol.valueOf("delivery-tag");
 
     /** Credit stops when this many windows of deliveries are unsettled. */
     private static final int MAX_UNSETTLED_WINDOWS = 16;
@@ -75,6 +79,8 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
     private boolean echoDue;
     private LinkEndCause endCause;
     private long receivedMessages;
+    /** The tag of the delivery being routed, which has no {@link IncomingDelivery} if it is pre-settled. */
+    private ByteBuffer routingTag;
 
     ProducerLink(Amqp10Session session, Attach attach, int handle) {
         super(session, attach, handle);
@@ -322,6 +328,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             }
             if (!transfer.getMore() && !transfer.getAborted()) {
                 checkSize(length);
+                routingTag = tag;
                 complete(
                         track(transfer, tag), (int) transfer.getMessageFormat(), transfer.getState(), null, bytes, at,
                         length);
@@ -375,6 +382,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             reservation = null;
             partial = null;
             assembly = null;
+            routingTag = assembled.tag;
             complete(stillUnsettled(assembled), assembled.format, assembled.state, payload, bytes, at, length);
             connection().reader().clear();
             if (reserved != null) {
@@ -549,6 +557,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             throw new IllegalStateException("failed to parse the copy of a valid message", e);
         }
         int heldBytes = copy.sizeBytes();
+        ByteBuffer tag = routingTag;
         credit.addResolvingBytes(heldBytes);
         if (transaction != null) {
             transaction.onLookupStarted();
@@ -557,6 +566,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             @Override
             public void onSuccess(PublishDestination destination) {
                 credit.addResolvingBytes(-heldBytes);
+                routingTag = tag;
                 // Publish even if the link has since detached, because the message arrived first.
                 if (transaction != null && transaction.isDischarged()) {
                     if (received != null) {
@@ -573,6 +583,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             @Override
             public void onFailure(Amqp10Error error) {
                 credit.addResolvingBytes(-heldBytes);
+                routingTag = tag;
                 rejectUnpublished(received, transaction, error.condition(), error.description());
                 if (transaction != null) {
                     transaction.onLookupFinished();
@@ -652,20 +663,49 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         reject(received, transaction, condition, description);
     }
 
-    /** Rejects a delivery and marks its transaction rollback-only. A pre-settled delivery is dropped and logged. */
+    /** Rejects a delivery and marks its transaction rollback-only. The commit reports a pre-settled one. */
     private void reject(
             IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction, Symbol condition,
             String description) {
         if (transaction != null) {
             transaction.setRollbackOnly(condition, description);
         }
-        if (received == null) {
-            connection().log().log(LogEvent.SETTLED_MESSAGE_DROPPED,
-                    "Dropped a pre-settled message on link '{}': {}", name(), description);
-        } else {
-            finish(received, within(transaction, new Rejected().setError(new ErrorCondition(condition, description))));
+        if (transaction == null || received != null) {
+            reportRejection(received, routingTag, transaction, new Amqp10Error(condition, description));
         }
         replenishCredit();
+    }
+
+    /**
+     * Sends the rejected outcome, or detaches the link if the sender has settled the delivery or does not support that
+     * outcome (Anonymous Terminus 1.0, §2.2.2).
+     *
+     * @param tag null if unknown
+     */
+    private void reportRejection(
+            IncomingDelivery received, ByteBuffer tag, Amqp10TransactionRegistry.Transaction transaction,
+            Amqp10Error error) {
+        boolean unsettled = received != null && !received.isSettled();
+        if (unsettled && (!attached() || OutcomeNegotiator.supportsRejected(remoteAttach.getSource()))) {
+            ErrorCondition condition = new ErrorCondition(error.condition(), error.description());
+            finish(received, within(transaction, new Rejected().setError(condition)));
+            return;
+        }
+        if (unsettled) {
+            removeUnsettled(received);
+        }
+        connection().log().log(LogEvent.SETTLED_MESSAGE_DROPPED,
+                "Rejected a message on link '{}' without an outcome: {}", name(), error.description());
+        Map<Symbol, Object> info = tag == null ? null : Map.of(DELIVERY_TAG, new Binary(tag.array()));
+        // Use a separate task: the caller may be admission control, in the middle of updating this link's credit.
+        connection().loop().execute(() -> detach(new ErrorCondition(error.condition(), error.description(), info)));
+    }
+
+    /** Called when a full address rejects a pre-settled message. */
+    void onPresettledRejected(BrokerError error) {
+        if (attached()) {
+            reportRejection(null, null, null, Amqp10Error.of(error));
+        }
     }
 
     /** Releases an unroutable delivery and marks its transaction rollback-only. */
@@ -692,8 +732,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             // The message was blocked and then dropped with its connection; a resuming sender may resend it.
             finish(received, Released.getInstance());
         } else {
-            Amqp10Error error = Amqp10Error.of(refusal);
-            finish(received, new Rejected().setError(new ErrorCondition(error.condition(), error.description())));
+            reportRejection(received, received.tag(), null, Amqp10Error.of(refusal));
         }
     }
 

@@ -195,8 +195,7 @@ final class ProducerLinkCredit {
 
         @Override
         public void onRejected(BrokerError error) {
-            // A pre-settled message has no outcome to report; the address statistics count the rejection.
-            connection().log().debug("Rejected a pre-settled message on link '{}': {}", link.name(), error);
+            link.onPresettledRejected(error);
         }
 
         @Override

@@ -72,6 +72,19 @@ final class ResumableLinkRegistry {
         current.send(home, () -> onOutcome(key, delivery, outcome));
     }
 
+    /** Requeues the deliveries of a suspended link, or notifies the link that has resumed them. */
+    void ackTimeout(Loop current, LinkNameClaim.Key key, String reason) {
+        current.send(home, () -> {
+            Entry entry = owned.get(key);
+            if (entry == null) {
+                drop(key);
+            } else {
+                LinkNameClaim owner = entry.owner;
+                home.send(owner.loop(), () -> owner.listener().onAckTimeout(reason));
+            }
+        });
+    }
+
     void discard(Loop current, LinkNameClaim.Key key) {
         current.send(home, () -> drop(key));
     }

@@ -4,6 +4,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.amqp10.terminus.OutcomeNegotiator;
 import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
@@ -167,7 +168,7 @@ final class TransactionCoordinatorLink extends Amqp10Link {
             return;
         }
         if (delivery.settled) {
-            detach(Amqp10Exception.link(AmqpError.NOT_ALLOWED, "transaction declare must not be pre-settled"));
+            detach(Amqp10Exception.link(AmqpError.ILLEGAL_STATE, "transaction declare must not be pre-settled"));
             return;
         }
         Amqp10TransactionRegistry.Transaction transaction = connection().transactions().declare(this);
@@ -208,7 +209,8 @@ final class TransactionCoordinatorLink extends Amqp10Link {
      * doubt and any other as a rollback, so it receives the underlying condition instead.
      */
     private void onCommitFailed(PartialDelivery delivery, Amqp10Error reason) {
-        if (connection().treatsRollbackAsInDoubt()) {
+        if (connection().treatsRollbackAsInDoubt()
+                || reason.condition().equals(TransactionErrors.TRANSACTION_TIMEOUT)) {
             reject(delivery, reason.condition(), reason.description());
         } else {
             reject(
@@ -217,8 +219,13 @@ final class TransactionCoordinatorLink extends Amqp10Link {
         }
     }
 
+    /** Detaches the link if an outcome cannot carry the error (part 4, §4.2 and §4.3). */
     private void reject(PartialDelivery delivery, Symbol condition, String description) {
-        settle(delivery, new Rejected().setError(new ErrorCondition(condition, description)));
+        if (!delivery.settled && OutcomeNegotiator.supportsRejected(remoteAttach.getSource())) {
+            settle(delivery, new Rejected().setError(new ErrorCondition(condition, description)));
+        } else if (attached()) {
+            detach(Amqp10Exception.link(condition, description));
+        }
     }
 
     private void settle(PartialDelivery delivery, DeliveryState state) {

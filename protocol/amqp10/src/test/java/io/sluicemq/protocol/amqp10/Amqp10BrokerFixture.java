@@ -27,6 +27,8 @@ final class Amqp10BrokerFixture {
     static final Amqp10Options OPTIONS = Amqp10Options.defaults(
             "1.2.3", Set.of("/", "other"), new TerminusOptions(true, MatchNothingFilter::new, () -> "made up"));
 
+    static final long TRANSACTION_TIMEOUT_MILLIS = 20_000;
+
     private record MatchNothingFilter(String text) implements MessageFilter {
 
         @Override
@@ -48,6 +50,7 @@ final class Amqp10BrokerFixture {
         broker = new BrokerEngine(
                 new BrokerConfig(List.of("/", "other"), 64 << 20)
                         .withFormats(List.of(io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat.INSTANCE))
+                        .withTransactionTimeoutMillis(TRANSACTION_TIMEOUT_MILLIS)
                         .withAddressSettings(settings),
                 IntStream.range(0, 2).mapToObj(loops::get).toList());
         links = new ResumableLinkRegistry(broker);

@@ -282,11 +282,11 @@ class DeliveryOutcomeTest {
     // ---- unsettled deliveries at link end
 
     @Test
-    void shouldRequeueUnsettledOnDetach() {
+    void shouldRequeueUnsettledOnClose() {
         publish("q", 10);
         receiver(0, "q", 10);
         peer.send(Amqp10TestPeer.settle(Role.RECEIVER, 0, 4, Accepted.getInstance()));
-        peer.send(new Detach().setHandle(0).setClosed(false));
+        peer.send(new Detach().setHandle(0).setClosed(true));
         peer.expect(Detach.class);
         assertThat(ready()).isEqualTo(5);
         assertThat(unsettled()).isZero();

@@ -248,4 +248,19 @@ class LinkResumeTest {
         peer.dropConnection();
         assertThat(lab.counters().messageBytes()).isZero();
     }
+
+    /** Delivery IDs belong to a session, so an inherited delivery's old ID may be another link's. */
+    @Test
+    void shouldKeepOtherLinksDeliveriesWhenUnresumedLinkEnds() {
+        tenUnsettled();
+        peer.begin(1);
+        peer.send(1, second(Amqp10TestPeer.sender(0, "other", "q")));
+        peer.send(Amqp10TestFrames.frame(1, Amqp10TestPeer.transfer(0, 0), Amqp10TestPeer.message("a")));
+        peer.send(1, second(Amqp10TestPeer.sender(1, "s", "q")).setUnsettled(unsettled(0, 9)));
+        peer.send(1, new Detach().setHandle(1));
+        peer.send(1, new Detach().setHandle(0));
+        peer.frames();
+        peer.send(1, second(Amqp10TestPeer.sender(0, "other", "q")).setUnsettled(unsettled(0, 0)));
+        assertThat(peer.expect(1, Attach.class).getUnsettled()).hasSize(1);
+    }
 }

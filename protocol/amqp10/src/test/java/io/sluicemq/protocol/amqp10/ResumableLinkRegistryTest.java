@@ -693,6 +693,11 @@ class ResumableLinkRegistryTest {
             }
 
             @Override
+            public void onAckTimeout(String reason) {
+                throw new AssertionError(reason);
+            }
+
+            @Override
             public void onStolen(boolean granted) {
                 throw new AssertionError(name);
             }

@@ -12,6 +12,7 @@ import org.apache.qpid.protonj2.types.transactions.Coordinator;
 import org.apache.qpid.protonj2.types.transactions.Declare;
 import org.apache.qpid.protonj2.types.transactions.Declared;
 import org.apache.qpid.protonj2.types.transactions.Discharge;
+import org.apache.qpid.protonj2.types.transactions.TransactionErrors;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.Disposition;
@@ -101,6 +102,7 @@ class TransactionCoordinatorTest {
         peer.send(Amqp10TestPeer.settle(Role.SENDER, 0, 0, null));
         peer.send(Amqp10TestFrames.frame(0, new org.apache.qpid.protonj2.types.transport.Transfer().setHandle(0),
                 discharge()));
+        peer.expectDetach(TransactionErrors.UNKNOWN_ID);
         peer.expectNothing();
     }
 }

@@ -193,8 +193,10 @@ class TransferTest {
         expectNotImplemented(2);
         peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 3).setMessageFormat(17).setSettled(true),
                 message));
-        peer.expectNothing();
+        peer.expectDetach(AmqpError.NOT_IMPLEMENTED);
         assertThat(lab.counters().readyMessages()).isZero();
+        peer.send(new Detach().setHandle(0).setClosed(true));
+        peer.attachSender(0, "q");
         peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 4).setMessageFormat(0), message));
         peer.expectOutcome(4, 4, Accepted.class);
         peer.send(Amqp10TestFrames.frame(

@@ -27,6 +27,12 @@ public final class LinkRetention {
                 : seconds(requested.getExpiryPolicy(), requested.getTimeout());
     }
 
+    /** Returns whether unsettled deliveries stay with their receiver after a non-closing detach. */
+    public static boolean survivesDetach(Source requested) {
+        return !TopicSubscriptionResolver.has(requested, TopicSubscriptionResolver.SHARED)
+                && (requested.getExpiryPolicy() != TerminusExpiryPolicy.LINK_DETACH || seconds(requested) != 0);
+    }
+
     /** Returns the retention time as for a source. The target may be null. */
     public static long seconds(Target requested) {
         return requested == null || requested.isDynamic()

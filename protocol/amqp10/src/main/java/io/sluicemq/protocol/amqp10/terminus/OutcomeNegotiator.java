@@ -11,7 +11,7 @@ import org.apache.qpid.protonj2.types.messaging.Released;
 import org.apache.qpid.protonj2.types.messaging.Source;
 
 /** Negotiates a source's outcomes (part 3, §3.5.3): the requested standard outcomes, or all four by default. */
-final class OutcomeNegotiator {
+public final class OutcomeNegotiator {
 
     private static final List<Symbol> ALL = List.of(
             Accepted.DESCRIPTOR_SYMBOL, Rejected.DESCRIPTOR_SYMBOL, Released.DESCRIPTOR_SYMBOL,
@@ -29,5 +29,11 @@ final class OutcomeNegotiator {
                 || outcome instanceof Released
                 || outcome instanceof Modified;
         response.setDefaultOutcome(offered ? outcome : Released.getInstance());
+    }
+
+    /** Returns false if a sender lists its outcomes without {@code rejected}. Most senders list none but handle all. */
+    public static boolean supportsRejected(Source source) {
+        Symbol[] listed = source == null ? null : source.getOutcomes();
+        return listed == null || listed.length == 0 || Arrays.asList(listed).contains(Rejected.DESCRIPTOR_SYMBOL);
     }
 }

@@ -13,6 +13,7 @@ import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.messaging.Target;
 import org.apache.qpid.protonj2.types.messaging.TerminusDurability;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
+import org.apache.qpid.protonj2.types.transport.AmqpError;
 
 /**
  * Maps the sources and targets of one connection's links (part 3, §3.5) to queues, exchanges and subscriptions.
@@ -106,6 +107,12 @@ public final class TerminusResolver {
      */
     public void source(String linkName, Source requested, TerminusCallback<ResolvedSource> callback) {
         DestinationKind kind = DestinationKind.of(requested.getCapabilities());
+        Symbol mode = requested.getDistributionMode();
+        if (mode != null && !mode.equals(MOVE) && !mode.equals(TopicSubscriptionResolver.COPY)) {
+            callback.onFailure(new Amqp10Error(
+                    AmqpError.NOT_IMPLEMENTED, "distribution-mode '" + mode + "' is not supported; use move or copy"));
+            return;
+        }
         SourceFilterSet filters;
         try {
             filters = SourceFilterSet.read(requested.getFilter(), options.selectors());

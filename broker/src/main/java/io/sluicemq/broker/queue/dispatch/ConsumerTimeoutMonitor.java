@@ -1,0 +1,99 @@
+package io.sluicemq.broker.queue.dispatch;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.options.ArgumentValidator;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.SequencedMap;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Reports consumers that leave a delivery unsettled for too long. Only consumers that have both a timeout and unsettled
+ * deliveries are tracked, each with one timer. Broker links and admin operations are exempt.
+ */
+@LoopOwned
+public final class ConsumerTimeoutMonitor {
+
+    /** A protocol cannot return a delivery while it is being committed or moved between connections. */
+    private static final long REPEAT_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    private final QueueContext queue;
+    /** Not positive if the queue has no timeout. */
+    private long queueTimeoutMillis;
+    /** Null until a delivery has a timeout. */
+    private Map<QueueConsumer, TrackedConsumer> tracked;
+
+    public ConsumerTimeoutMonitor(QueueContext queue) {
+        this.queue = queue;
+    }
+
+    /** Sets the timeout of the consumers that have none of their own. */
+    public void configure(Map<String, Object> queueArguments, long addressTimeoutMillis) {
+        queueTimeoutMillis = ArgumentValidator.consumerTimeoutMillis(queueArguments, addressTimeoutMillis);
+        if (tracked != null) {
+            tracked.values().forEach(each -> each.schedule(0));
+        }
+    }
+
+    private long timeoutMillis(QueueConsumer consumer) {
+        return consumer.timeoutMillis > 0 ? consumer.timeoutMillis : queueTimeoutMillis;
+    }
+
+    public void onDispatched(QueueEntry entry) {
+        QueueConsumer consumer = entry.consumer;
+        if (timeoutMillis(consumer) <= 0 || consumer.isPresettled() || !consumer.isLocal() || consumer.isAdmin()) {
+            return;
+        }
+        if (tracked == null) {
+            tracked = new LinkedHashMap<>();
+        }
+        tracked.computeIfAbsent(consumer, TrackedConsumer::new).dispatchNanos.put(entry, queue.loop().nanoTime());
+    }
+
+    public void onSettled(QueueEntry entry) {
+        TrackedConsumer owner = tracked == null ? null : tracked.get(entry.consumer);
+        if (owner != null && owner.dispatchNanos.remove(entry) != null && owner.dispatchNanos.isEmpty()) {
+            owner.timer.cancel();
+            tracked.remove(entry.consumer);
+        }
+    }
+
+    private final class TrackedConsumer {
+        private final QueueConsumer consumer;
+        /** Oldest first. */
+        private final SequencedMap<QueueEntry, Long> dispatchNanos = new LinkedHashMap<>();
+
+        private Loop.Timer timer;
+
+        TrackedConsumer(QueueConsumer consumer) {
+            this.consumer = consumer;
+            schedule(TimeUnit.MILLISECONDS.toNanos(timeoutMillis(consumer)));
+        }
+
+        void schedule(long delayNanos) {
+            if (timer != null) {
+                timer.cancel();
+            }
+            timer = queue.loop().schedule(delayNanos, this::check);
+        }
+
+        private void check() {
+            long millis = timeoutMillis(consumer);
+            if (millis <= 0 || queue.isRemoved()) {
+                tracked.remove(consumer);
+                return;
+            }
+            long ageNanos = queue.loop().nanoTime() - dispatchNanos.firstEntry().getValue();
+            long remainingNanos = TimeUnit.MILLISECONDS.toNanos(millis) - ageNanos;
+            schedule(remainingNanos > 0 ? remainingNanos : REPEAT_NANOS);
+            if (remainingNanos <= 0) {
+                String reason = "Timeout value used: " + millis + " ms, for queue '" + queue.name() + "'";
+                queue.loop().send(consumer.clientLoop(), () -> consumer.sink().onAckTimeout(reason));
+            }
+        }
+    }
+}

@@ -1,0 +1,89 @@
+package io.sluicemq.broker.queue.options;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerError.Kind;
+import java.util.Map;
+import java.util.regex.Pattern;
+
+/**
+ * Refuses the RabbitMQ and Qpid arguments that would change delivery but are not implemented. Other unknown arguments
+ * are accepted, because applications use them as labels. Only requests are checked, so stored definitions always load.
+ */
+public enum ArgumentValidator {
+    /** {@link QueueOptions} checks the names with a Qpid prefix. The camel-case names are Qpid Broker-J attributes. */
+    QUEUE(
+            "x-max-age",
+            "x-stream-*",
+            "x-initial-cluster-size",
+            "x-delayed-retry-*",
+            "x-message-deduplication",
+            "x-filter-jms-selector",
+            "alternateBinding",
+            "alternateExchange",
+            "defaultFilters",
+            "ensureNondestructiveConsumers",
+            "expiryPolicy",
+            "holdOnPublishEnabled",
+            "lifetimePolicy",
+            "lvqKey",
+            "maximumDeliveryAttempts",
+            "maximumMessageTtl",
+            "maximumQueueDepth*",
+            "messageDurability",
+            "messageGroup*",
+            "minimumMessageTtl",
+            "overflowPolicy",
+            "sortKey"),
+    EXCHANGE("qpid.*", "x-qpid-*", "alternateBinding", "alternateExchange", "unroutableMessageBehaviour"),
+    BINDING("x-filter-jms-selector", "x-replacement-routing-key", "qpid.exclusive-binding", "qpid.fed.*"),
+    CONSUMER("x-stream-*", "x-credit", "x-filter", "x-filter-auto-close", "x-qpid-replay-period");
+
+    private static final String CONSUMER_TIMEOUT = "x-consumer-timeout";
+
+    /** About 100 years, which timers can still represent. */
+    private static final long MAX_TIMEOUT_MILLIS = 3_155_760_000_000L;
+
+    private final Pattern unsupported;
+
+    /** A trailing {@code *} in a name matches any suffix. */
+    ArgumentValidator(String... names) {
+        unsupported = Pattern.compile(String.join("|", names).replace(".", "\\.").replace("*", ".*"));
+    }
+
+    /**
+     * Returns the error for the first invalid argument, or null.
+     *
+     * @param resource the name of the queue or exchange; for a binding, its source
+     */
+    public BrokerError check(String resource, String virtualHost, Map<String, Object> arguments) {
+        Kind kind = this == QUEUE || this == CONSUMER ? Kind.QUEUE : Kind.EXCHANGE;
+        for (Map.Entry<String, Object> each : arguments.entrySet()) {
+            if (unsupported.matcher(each.getKey()).matches() && isEnabled(each.getValue())) {
+                return new BrokerError.InvalidArgument(
+                        kind, resource, virtualHost, each.getKey(), "this argument is not supported");
+            }
+        }
+        Object timeout = arguments.get(CONSUMER_TIMEOUT);
+        if (kind == Kind.QUEUE && timeout != null && consumerTimeoutMillis(arguments, 0) == 0) {
+            String reason = "expected a positive integer, got '" + timeout + "'";
+            return new BrokerError.InvalidArgument(kind, resource, virtualHost, CONSUMER_TIMEOUT, reason);
+        }
+        return null;
+    }
+
+    /** Qpid JMS sends an empty selector when there is none. */
+    private static boolean isEnabled(Object value) {
+        return value != null
+                && !Boolean.FALSE.equals(value)
+                && !(value instanceof CharSequence text && text.toString().isBlank());
+    }
+
+    /** Returns {@code x-consumer-timeout}, or the fallback if it is absent or invalid. */
+    public static long consumerTimeoutMillis(Map<String, Object> arguments, long fallback) {
+        return arguments.get(CONSUMER_TIMEOUT) instanceof Number number
+                        && !(number instanceof Double || number instanceof Float)
+                        && number.longValue() > 0
+                ? Math.min(number.longValue(), MAX_TIMEOUT_MILLIS)
+                : fallback;
+    }
+}
