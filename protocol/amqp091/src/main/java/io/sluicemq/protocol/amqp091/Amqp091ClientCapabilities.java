@@ -70,6 +70,14 @@ record Amqp091ClientCapabilities(
         return properties.get(name) instanceof String text ? text : "";
     }
 
+    /**
+     * Whether the client expects basic.qos to limit the whole channel, including running consumers, as the
+     * specification defines. Kombu and Celery (py-amqp) expect that of every broker that is not named RabbitMQ.
+     */
+    boolean expectsChannelQos() {
+        return qpidJms || product.startsWith("py-amqp");
+    }
+
     boolean supports(String capability) {
         return Boolean.TRUE.equals(capabilities.get(capability));
     }

@@ -288,7 +288,7 @@ final class ChannelConsumeHandler {
                     "prefetch_size!=0 (" + method.prefetchSize() + ")");
             return;
         }
-        if (method.global() || connection.peer().qpidJms()) {
+        if (method.global() || connection.peer().expectsChannelQos()) {
             limiter.limit(method.prefetchCount());
         } else {
             prefetch = method.prefetchCount();
