@@ -77,6 +77,7 @@
     <protonj2.version>1.5.0</protonj2.version>
     <amqp-client.version>5.38.0</amqp-client.version>
 
+    <rabbitmq-amqp10-client.version>1.7.0</rabbitmq-amqp10-client.version>
     <junit.version>6.1.3</junit.version>
     <assertj.version>3.27.7</assertj.version>
     <awaitility.version>4.4.0</awaitility.version>

@@ -94,7 +94,7 @@ public record ConnectionDetails(
     /**
      * An AMQP 1.0 link.
      *
-     * @param role {@code producer} (the client sends), {@code consumer} or {@code coordinator}
+     * @param role {@code producer} (the client sends), {@code consumer}, {@code coordinator} or {@code management}
      * @param address the source or target address; empty if anonymous or unknown
      * @param credit the sender's remaining link credit, in messages
      */

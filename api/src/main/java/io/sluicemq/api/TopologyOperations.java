@@ -1,6 +1,7 @@
 package io.sluicemq.api;
 
 import io.sluicemq.base.LoopOwned;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +30,9 @@ public interface TopologyOperations {
 
     /** Removes a binding; succeeds even if it does not exist. */
     void unbind(BindingSpec binding, Callback<@Nullable Void> callback);
+
+    /** Lists the bindings that differ from {@code like} at most in their arguments. Needs the permission to bind. */
+    void findBindings(BindingSpec like, Callback<List<BindingSpec>> callback);
 
     /** Checks whether a queue is bound to an exchange. A null queue or routing key matches any. */
     void isBound(String exchange, @Nullable String queue, @Nullable String routingKey,

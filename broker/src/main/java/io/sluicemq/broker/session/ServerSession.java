@@ -44,6 +44,7 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeSpec;
 import io.sluicemq.broker.routing.RoutingTable;
@@ -325,6 +326,20 @@ public final class ServerSession
         }
         CrossLoopCallback<Void> response = crossLoop(callback);
         host.change(context.loop, topology -> topology.unbind(this, binding, response));
+    }
+
+    @Override
+    public void findBindings(BindingSpec like, Callback<List<BindingSpec>> callback) {
+        if (rejectIf(authorizer.bind(like), callback)) {
+            return;
+        }
+        String to = like.destination();
+        List<Binding> all = like.toExchange() ? host.table().bindingsToExchange(to) : host.table().bindingsToQueue(to);
+        callback.onSuccess(all.stream()
+                .filter(each -> each.source().equals(like.source()) && each.routingKey().equals(like.routingKey()))
+                .map(each -> new BindingSpec(
+                        like.source(), to, like.toExchange(), like.routingKey(), each.arguments().asMap()))
+                .toList());
     }
 
     @Override

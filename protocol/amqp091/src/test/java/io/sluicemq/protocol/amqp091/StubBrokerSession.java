@@ -201,6 +201,11 @@ final class StubBrokerSession implements Broker, BrokerSession {
     }
 
     @Override
+    public void findBindings(BindingSpec like, Callback<List<BindingSpec>> callback) {
+        throw new UnsupportedOperationException("AMQP 0-9-1 cannot list bindings");
+    }
+
+    @Override
     public void isBound(String exchange, String queue, String routingKey, Callback<BindingStatus> reply) {
         enqueue(new IsBound(exchange, queue, routingKey), reply);
     }

@@ -51,6 +51,9 @@ final class Amqp10Handshake implements ConnectionHandshake {
     /** A shorter idle timeout would flood the connection with heartbeats. */
     private static final long MIN_IDLE_MILLIS = 100;
 
+    /** Later versions imply stream filter expressions, token renewal and direct reply-to over AMQP 1.0. */
+    private static final String RABBITMQ_FEATURE_LEVEL = "4.0.0";
+
     private static final String VIRTUAL_HOST_PREFIX = "vhost:";
     private static final String DEFAULT_VIRTUAL_HOST = "/";
     private static final Symbol SOLE_CONNECTION = Symbol.valueOf("sole-connection-for-container");
@@ -257,7 +260,7 @@ final class Amqp10Handshake implements ConnectionHandshake {
                             if (peer != null) {
                                 connection.setPeerHandler(peer);
                             }
-                            sendOpen(open, peer == null ? null : peer.onSession(client));
+                            sendOpen(open, peer == null ? rabbitMqProperties(open) : peer.onSession(client));
                             connection.opened(
                                     client, open,
                                     new TerminusResolver(client, open.getContainerId(), options.termini()));
@@ -316,6 +319,20 @@ final class Amqp10Handshake implements ConnectionHandshake {
     static String product(Open open) {
         Object product = open.getProperties() == null ? null : open.getProperties().get(Symbol.valueOf("product"));
         return product == null ? "" : product.toString();
+    }
+
+    /**
+     * RabbitMQ's clients require a node name, and select features by RabbitMQ's version numbers. Some of them send no
+     * product name, but all use its hostname syntax. Returns null for other clients.
+     */
+    private Map<Symbol, Object> rabbitMqProperties(Open open) {
+        String product = product(open);
+        boolean rabbitMq = product.isEmpty()
+                ? open.getHostname() != null && open.getHostname().startsWith(VIRTUAL_HOST_PREFIX)
+                : product.startsWith("RabbitMQ");
+        return rabbitMq
+                ? Map.of(Symbol.valueOf("version"), RABBITMQ_FEATURE_LEVEL, Symbol.valueOf("node"), options.containerId())
+                : null;
     }
 
     private static boolean has(Symbol[] capabilities, Symbol requested) {

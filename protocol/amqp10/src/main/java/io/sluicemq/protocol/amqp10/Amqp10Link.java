@@ -8,6 +8,7 @@ import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
 import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Detach;
@@ -21,7 +22,7 @@ import org.apache.qpid.protonj2.types.transport.LinkError;
  * <p>Invariant: each side detaches once; the handle is freed after both have and the link's resources are released.
  */
 @LoopOwned
-abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, TransactionCoordinatorLink {
+abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, ControlMessageLink, ManagementResponseLink {
 
     private enum Phase {
         /** The peer's attach is being processed. */
@@ -95,6 +96,19 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, Transaction
     /** Records the link's share of the connection's link memory. */
     final void setMemoryBytes(int bytes) {
         memoryBytes = bytes;
+    }
+
+    /** Adds to the link's share of the connection's link memory, if the limits allow it. */
+    final void reserveMemory(int bytes) throws Amqp10Exception {
+        if (!connection().tryReserveLinkBytes(bytes)) {
+            throw Amqp10Exception.link(AmqpError.RESOURCE_LIMIT_EXCEEDED, Amqp10Session.NO_LINK_MEMORY);
+        }
+        memoryBytes += bytes;
+    }
+
+    final void releaseMemory(int bytes) {
+        connection().releaseLinkBytes(bytes);
+        memoryBytes -= bytes;
     }
 
     final int memoryBytes() {

@@ -43,7 +43,7 @@ import org.apache.qpid.protonj2.types.transport.Transfer;
 @LoopOwned
 final class Amqp10Session {
 
-    private static final String NO_LINK_MEMORY =
+    static final String NO_LINK_MEMORY =
             "the connection has too many links, or limits.connection-memory is reached";
 
     private enum Phase {
@@ -77,7 +77,7 @@ final class Amqp10Session {
     private final BitSet handles = new BitSet();
     private final UnsettledDeliveryMap<OutgoingDelivery> sent = new UnsettledDeliveryMap<>();
     private final UnsettledDeliveryMap<IncomingDelivery> received = new UnsettledDeliveryMap<>();
-    private final ArrayDeque<ConsumerLink> blocked = new ArrayDeque<>(0);
+    private final ArrayDeque<LinkOutputScheduler.Source> blocked = new ArrayDeque<>(0);
     private final List<TransactionCoordinatorLink> coordinators = new ArrayList<>(0);
     private final DispositionBatcher dispositions = new DispositionBatcher(this);
 
@@ -279,6 +279,10 @@ final class Amqp10Session {
         Amqp10Link link;
         if (initiator != null) {
             link = initiator.newLink(this, attach, handle, request);
+        } else if (ManagementRequestLink.isManagement(attach)) {
+            link = fromPeer
+                    ? new ManagementRequestLink(this, attach, handle)
+                    : new ManagementResponseLink(this, attach, handle);
         } else if (!fromPeer) {
             link = new ConsumerLink(this, attach, handle);
         } else if (attach.getTarget() instanceof Coordinator) {
@@ -340,10 +344,10 @@ final class Amqp10Session {
             switch (link) {
                 case ProducerLink producer when producer.attached() ->
                     producer.transfer(transfer, bytes, payload.getReadOffset(), payload.getReadableBytes());
-                case TransactionCoordinatorLink coordinator when coordinator.attached() ->
-                    coordinator.transfer(transfer, bytes, payload.getReadOffset(), payload.getReadableBytes());
-                case ConsumerLink consumer -> throw Amqp10Exception.session(
-                        AmqpError.NOT_ALLOWED, "transfer received on consumer link '" + consumer.name() + "'");
+                case ControlMessageLink control when control.attached() ->
+                    control.transfer(transfer, bytes, payload.getReadOffset(), payload.getReadableBytes());
+                case ConsumerLink _, ManagementResponseLink _ -> throw Amqp10Exception.session(
+                        AmqpError.NOT_ALLOWED, "transfer received on consumer link '" + link.name() + "'");
                 case ProducerLink producer -> {
                     if (producer.pending()) {
                         throw Amqp10Exception.session(AmqpError.ILLEGAL_STATE,
@@ -351,7 +355,7 @@ final class Amqp10Session {
                     }
                     onTransferIgnored(transfer, "link was detached");
                 }
-                case TransactionCoordinatorLink coordinator -> {}
+                case ControlMessageLink control -> {}
             }
         } catch (Amqp10Exception e) {
             if (e.scope() != Amqp10Exception.Scope.LINK) {
@@ -492,11 +496,11 @@ final class Amqp10Session {
     }
 
     /** Makes a link wait until the peer's window opens. */
-    void block(ConsumerLink link) {
+    void block(LinkOutputScheduler.Source link) {
         blocked.add(link);
     }
 
-    void unblock(ConsumerLink link) {
+    void unblock(LinkOutputScheduler.Source link) {
         blocked.remove(link);
     }
 
@@ -526,7 +530,7 @@ final class Amqp10Session {
     }
 
     /** Ends the session because of a client error. */
-    private void end(Amqp10Exception fault) {
+    void end(Amqp10Exception fault) {
         connection.log().log(LogEvent.SESSION_ERROR,
                 "Session {} ended with error {}: {}", channel, fault.condition(), fault.getMessage());
         endError = fault.error();

@@ -16,6 +16,10 @@ final class LinkNameIndex {
         return links.put(new Key(name, fromPeer), link);
     }
 
+    Amqp10Link get(String name, boolean fromPeer) {
+        return links.get(new Key(name, fromPeer));
+    }
+
     void remove(String name, boolean fromPeer, Amqp10Link link) {
         links.remove(new Key(name, fromPeer), link);
     }

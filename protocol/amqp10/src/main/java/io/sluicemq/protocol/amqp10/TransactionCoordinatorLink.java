@@ -3,7 +3,6 @@ package io.sluicemq.protocol.amqp10;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
-import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
 import io.sluicemq.protocol.amqp10.terminus.OutcomeNegotiator;
 import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import org.apache.qpid.protonj2.types.Symbol;
@@ -18,36 +17,17 @@ import org.apache.qpid.protonj2.types.transactions.TransactionErrors;
 import org.apache.qpid.protonj2.types.transactions.TxnCapability;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
-import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
-import org.apache.qpid.protonj2.types.transport.Flow;
-import org.apache.qpid.protonj2.types.transport.LinkError;
-import org.apache.qpid.protonj2.types.transport.ReceiverSettleMode;
-import org.apache.qpid.protonj2.types.transport.Role;
-import org.apache.qpid.protonj2.types.transport.Transfer;
 
 /** A link on which the peer declares and discharges transactions (part 4, §4.2 and §4.3). */
 @LoopOwned
-final class TransactionCoordinatorLink extends Amqp10Link {
+final class TransactionCoordinatorLink extends ControlMessageLink {
 
     private static final int CREDIT = 100;
     private static final int MAX_BYTES = 4096;
 
-    private final Attach remoteAttach;
-    private int deliveryCount;
-    private int credit;
-    private PartialDelivery partial;
-    private boolean closed;
-
     TransactionCoordinatorLink(Amqp10Session session, Attach attach, int handle) {
-        super(session, attach, handle);
-        this.remoteAttach = attach;
-        this.deliveryCount = (int) attach.getInitialDeliveryCount();
-    }
-
-    @Override
-    boolean fromPeer() {
-        return true;
+        super(session, attach, handle, "transaction control message", MAX_BYTES);
     }
 
     @Override
@@ -61,24 +41,6 @@ final class TransactionCoordinatorLink extends Amqp10Link {
     }
 
     @Override
-    long remainingCredit() {
-        return credit;
-    }
-
-    private Attach attachResponse() {
-        return new Attach()
-                .setRole(Role.RECEIVER)
-                .setSenderSettleMode(remoteAttach.getSenderSettleMode())
-                .setReceiverSettleMode(ReceiverSettleMode.FIRST)
-                .setSource(remoteAttach.getSource());
-    }
-
-    @Override
-    Attach refusal() {
-        return attachResponse();
-    }
-
-    @Override
     void open() {
         Coordinator coordinator = new Coordinator();
         coordinator.setCapabilities(
@@ -88,55 +50,18 @@ final class TransactionCoordinatorLink extends Amqp10Link {
     }
 
     private void refill() {
-        if (attached() && credit <= CREDIT / 2) {
-            credit = CREDIT;
-            sendFlow();
+        if (remainingCredit() <= CREDIT / 2) {
+            grant(CREDIT);
         }
-    }
-
-    private void sendFlow() {
-        session().sendFlow(handle(), deliveryCount, credit, false);
     }
 
     @Override
-    void flow(Flow flow) {
-        if (attached() && flow.getEcho()) {
-            sendFlow();
-        }
+    void onAborted() {
+        refill();
     }
 
-    void transfer(Transfer transfer, byte[] bytes, int at, int length) throws Amqp10Exception {
-        if (partial == null) {
-            session().onDeliveryStarted(transfer);
-            if (credit == 0) {
-                throw Amqp10Exception.link(LinkError.TRANSFER_LIMIT_EXCEEDED, "transfer received without link credit");
-            }
-            partial = new PartialDelivery(transfer, PartialDelivery.tag(transfer));
-        } else {
-            partial.checkContinuation(transfer);
-        }
-        if (transfer.getAborted()) {
-            partial = null;
-            deliveryCount++;
-            credit--;
-            refill();
-            return;
-        }
-        partial.settled |= transfer.getSettled();
-        if (partial.length() + length > MAX_BYTES) {
-            throw Amqp10Exception.link(LinkError.MESSAGE_SIZE_EXCEEDED, "transaction control message is too large");
-        }
-        partial.add(bytes, at, length, MAX_BYTES);
-        if (transfer.getMore()) {
-            return;
-        }
-        PartialDelivery assembled = partial;
-        partial = null;
-        deliveryCount++;
-        credit--;
-        if (assembled.format != PartialDelivery.AMQP_MESSAGE) {
-            throw Amqp10Exception.link(AmqpError.NOT_IMPLEMENTED, PartialDelivery.unsupportedFormat(assembled.format));
-        }
+    @Override
+    void onMessage(PartialDelivery assembled) throws Amqp10Exception {
         Object section;
         try {
             section = connection().performatives().readBody(assembled.bytes(), assembled.length());
@@ -153,13 +78,6 @@ final class TransactionCoordinatorLink extends Amqp10Link {
                     AmqpError.NOT_IMPLEMENTED, "transaction control message must be a declare or a discharge");
         }
         refill();
-    }
-
-    /** The peer may settle a delivery before its last transfer arrives. */
-    void settledByPeer(int first, int last) {
-        if (partial != null && partial.id - first >= 0 && last - partial.id >= 0) {
-            partial.settled = true;
-        }
     }
 
     private void declare(PartialDelivery delivery, Declare declare) {
@@ -221,24 +139,15 @@ final class TransactionCoordinatorLink extends Amqp10Link {
 
     /** Detaches the link if an outcome cannot carry the error (part 4, §4.2 and §4.3). */
     private void reject(PartialDelivery delivery, Symbol condition, String description) {
-        if (!delivery.settled && OutcomeNegotiator.supportsRejected(remoteAttach.getSource())) {
+        if (!delivery.settled && OutcomeNegotiator.supportsRejected(remoteSource())) {
             settle(delivery, new Rejected().setError(new ErrorCondition(condition, description)));
         } else if (attached()) {
             detach(Amqp10Exception.link(condition, description));
         }
     }
 
-    private void settle(PartialDelivery delivery, DeliveryState state) {
-        if (!delivery.settled && !closed) {
-            session().dispositions().disposeIncoming(delivery.id, true, state);
-        }
-    }
-
     @Override
-    void release(LinkEndCause end, boolean orderly) {
-        closed = true;
-        partial = null;
+    void onClosed() {
         connection().transactions().end(this);
-        onReleased();
     }
 }

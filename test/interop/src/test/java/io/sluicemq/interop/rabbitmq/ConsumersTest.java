@@ -13,6 +13,7 @@ import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.GetResponse;
 import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
@@ -273,6 +274,24 @@ class ConsumersTest {
         assertThat(three.bodies(2)).containsExactly("5", "6");
         three.shouldBeEmpty();
         one.shouldBeEmpty();
+    }
+
+    /** Celery raises its prefetch count by one for each task that it holds until a countdown ends. */
+    @Test
+    @Spec("0-9-1 basic.qos")
+    @DisabledOnRabbitMq("Celery sets the global flag for RabbitMQ")
+    void shouldApplyCelerysPrefetchToRunningConsumers(InteropFixture lab) throws Exception {
+        String queue = lab.queue();
+        Channel channel =
+                lab.connect(factory -> factory.setClientProperties(Map.of("product", "py-amqp"))).createChannel();
+        channel.basicQos(8);
+        DeliveryRecorder worker = InteropFixture.consume(channel, queue, false);
+        lab.sendNumbers(queue, 1, 10);
+        worker.next(8);
+        worker.shouldBeEmpty();
+        channel.basicQos(9);
+        assertThat(worker.bodies(1)).containsExactly("9");
+        worker.shouldBeEmpty();
     }
 
     @Test

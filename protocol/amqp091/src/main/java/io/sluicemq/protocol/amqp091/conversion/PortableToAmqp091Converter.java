@@ -4,6 +4,7 @@ import io.sluicemq.api.PortableMessage;
 import io.sluicemq.api.PortableMessage.Body;
 import io.sluicemq.api.PortableMessage.Property;
 import io.sluicemq.api.value.Binary;
+import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.api.value.UnsignedLong;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;

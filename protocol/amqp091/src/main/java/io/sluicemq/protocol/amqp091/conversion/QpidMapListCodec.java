@@ -4,6 +4,7 @@ import io.sluicemq.api.PortableMessage.Body;
 import io.sluicemq.api.value.Array;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.CodePoint;
+import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.api.value.UnsignedLong;
 import java.nio.BufferUnderflowException;

@@ -5,7 +5,7 @@ import io.sluicemq.api.Callback;
 import java.util.function.Consumer;
 
 /** Adapts two lambdas to a broker callback. */
-record BrokerCallbackAdapter<T>(Consumer<T> then, Consumer<BrokerError> otherwise) implements Callback<T> {
+public record BrokerCallbackAdapter<T>(Consumer<T> then, Consumer<BrokerError> otherwise) implements Callback<T> {
 
     /** Runs {@code then} on success and forwards failure as an AMQP 1.0 error. */
     static <T> BrokerCallbackAdapter<T> chain(TerminusCallback<?> callback, Consumer<T> then) {

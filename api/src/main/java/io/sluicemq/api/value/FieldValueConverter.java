@@ -1,16 +1,5 @@
-package io.sluicemq.protocol.amqp091.conversion;
+package io.sluicemq.api.value;
 
-import io.sluicemq.api.value.Array;
-import io.sluicemq.api.value.Binary;
-import io.sluicemq.api.value.CodePoint;
-import io.sluicemq.api.value.Described;
-import io.sluicemq.api.value.LongString;
-import io.sluicemq.api.value.Symbol;
-import io.sluicemq.api.value.Timestamp;
-import io.sluicemq.api.value.UnsignedInteger;
-import io.sluicemq.api.value.UnsignedLong;
-import io.sluicemq.protocol.amqp091.codec.FieldTable;
-import io.sluicemq.protocol.amqp091.codec.ShortString;
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -19,28 +8,31 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
-/** Converts values between {@link FieldTable} types and {@link io.sluicemq.api.PortableMessage} types. */
-final class FieldValueConverter {
+/** Converts values between the field types of AMQP 0-9-1, which declarations also use, and portable types. */
+public final class FieldValueConverter {
 
     private static final long MAX_SECONDS = Long.MAX_VALUE / 1000;
     private static final int MAX_SCALE = 0xFF;
+    private static final int MAX_DEPTH = 64;
+    private static final int MAX_NAME_BYTES = 255;
 
     private FieldValueConverter() {}
 
     // ---- to portable types
 
-    static Object toPortable(Object value) {
+    public static @Nullable Object toPortable(@Nullable Object value) {
         return switch (value) {
             case LongString text -> new Binary(text.bytes());
             case Timestamp time -> instant(time);
             case List<?> list -> {
-                List<Object> converted = new ArrayList<>(list.size());
+                List<@Nullable Object> converted = new ArrayList<>(list.size());
                 list.forEach(element -> converted.add(toPortable(element)));
                 yield converted;
             }
             case Map<?, ?> map -> {
-                Map<Object, Object> converted = new LinkedHashMap<>();
+                Map<@Nullable Object, @Nullable Object> converted = new LinkedHashMap<>();
                 map.forEach((key, element) -> converted.put(key, toPortable(element)));
                 yield converted;
             }
@@ -49,7 +41,7 @@ final class FieldValueConverter {
     }
 
     /** Returns an Instant, or the raw seconds if the time overflows 64-bit milliseconds. */
-    static Object instant(Timestamp time) {
+    public static Object instant(Timestamp time) {
         long seconds = time.epochSeconds();
         return seconds > MAX_SECONDS || seconds < -MAX_SECONDS
                 ? new UnsignedLong(seconds)
@@ -59,7 +51,7 @@ final class FieldValueConverter {
     // ---- from portable types
 
     /** @param depth the nesting depth; 1 in the outermost table */
-    static Object toField(Object value, int depth) {
+    public static @Nullable Object toField(@Nullable Object value, int depth) {
         return switch (value) {
             case null -> null;
             case String text -> text;
@@ -86,20 +78,20 @@ final class FieldValueConverter {
         };
     }
 
-    private static Object toFields(List<?> list, int depth) {
-        if (depth > FieldTable.MAX_DEPTH) {
+    private static @Nullable Object toFields(List<?> list, int depth) {
+        if (depth > MAX_DEPTH) {
             return null;
         }
-        List<Object> fields = new ArrayList<>(list.size());
+        List<@Nullable Object> fields = new ArrayList<>(list.size());
         list.forEach(element -> fields.add(toField(element, depth)));
         return fields;
     }
 
-    private static Map<String, Object> toTable(Map<?, ?> map, int depth) {
-        if (depth > FieldTable.MAX_DEPTH) {
+    private static @Nullable Map<String, @Nullable Object> toTable(Map<?, ?> map, int depth) {
+        if (depth > MAX_DEPTH) {
             return null;
         }
-        Map<String, Object> table = new LinkedHashMap<>();
+        Map<String, @Nullable Object> table = new LinkedHashMap<>();
         map.forEach((key, value) -> {
             String name = key instanceof Symbol symbol ? symbol.name() : String.valueOf(toField(key, depth));
             if (fitsShortString(name)) {
@@ -109,16 +101,16 @@ final class FieldValueConverter {
         return table;
     }
 
-    static boolean fitsShortString(String text) {
-        return text.length() <= ShortString.MAX_BYTES / 3
-                || text.getBytes(StandardCharsets.UTF_8).length <= ShortString.MAX_BYTES;
+    public static boolean fitsShortString(String text) {
+        return text.length() <= MAX_NAME_BYTES / 3
+                || text.getBytes(StandardCharsets.UTF_8).length <= MAX_NAME_BYTES;
     }
 
     private static boolean fits(BigDecimal number) {
         return number.unscaledValue().bitLength() < Integer.SIZE && number.scale() >= 0 && number.scale() <= MAX_SCALE;
     }
 
-    static Timestamp timestamp(Instant time) {
+    public static Timestamp timestamp(Instant time) {
         return new Timestamp(time.getEpochSecond());
     }
 

@@ -1,0 +1,2 @@
+/** The operations on queues, exchanges and bindings that RabbitMQ's AMQP 1.0 clients send to {@code /management}. */
+package io.sluicemq.protocol.amqp10.management;

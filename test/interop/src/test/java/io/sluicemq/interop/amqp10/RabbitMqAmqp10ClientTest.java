@@ -1,0 +1,97 @@
+package io.sluicemq.interop.amqp10;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.rabbitmq.client.amqp.AmqpException;
+import com.rabbitmq.client.amqp.Connection;
+import com.rabbitmq.client.amqp.Environment;
+import com.rabbitmq.client.amqp.Management;
+import com.rabbitmq.client.amqp.Publisher;
+import com.rabbitmq.client.amqp.impl.AmqpEnvironmentBuilder;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/** RabbitMQ's AMQP 1.0 Java client, which declares its topology through {@code /management}. */
+@ExtendWith(InteropExtension.class)
+class RabbitMqAmqp10ClientTest {
+
+    private static final String ODD = " a+b/c;d=e&f%é?";
+
+    private Connection connection;
+    private Management management;
+
+    @BeforeEach
+    void connect(InteropFixture lab) {
+        Environment environment = lab.closing(new AmqpEnvironmentBuilder().build());
+        connection = environment.connectionBuilder()
+                .uri("amqp://guest:guest@" + lab.broker().host() + ":" + lab.broker().port() + "/%2f")
+                .build();
+        management = connection.management();
+    }
+
+    private Publisher.Status publish(String exchange, String key) throws Exception {
+        try (Publisher publisher = connection.publisherBuilder().exchange(exchange).key(key).build()) {
+            CompletableFuture<Publisher.Status> status = new CompletableFuture<>();
+            publisher.publish(publisher.message(new byte[] {7}), context -> status.complete(context.status()));
+            return status.get(30, TimeUnit.SECONDS);
+        }
+    }
+
+    @Test
+    void shouldDeclarePublishConsumeAndDelete(InteropFixture lab) throws Exception {
+        String name = lab.name("both") + ODD;
+        management.exchange(name).type(Management.ExchangeType.TOPIC).declare();
+        assertThat(management.queue(name).type(Management.QueueType.QUORUM).declare().type())
+                .isEqualTo(Management.QueueType.QUORUM);
+        management.binding().sourceExchange(name).destinationQueue(name).key("a.#").bind();
+        assertThat(publish(name, "a.b")).isEqualTo(Publisher.Status.ACCEPTED);
+        assertThat(management.queueInfo(name).messageCount()).isOne();
+        assertThat(management.queuePurge(name).messageCount()).isOne();
+
+        publish(name, "a.c");
+        CompletableFuture<byte[]> received = new CompletableFuture<>();
+        try (var _ = connection.consumerBuilder().queue(name).messageHandler((context, message) -> {
+            context.accept();
+            received.complete(message.body());
+        }).build()) {
+            assertThat(received.get(30, TimeUnit.SECONDS)).containsExactly(7);
+        }
+        management.queueDelete(name);
+        management.queueDelete(name);
+        management.exchangeDelete(name);
+        assertThat(lab.queueExists(name)).isFalse();
+        assertThat(lab.exchangeExists(name)).isFalse();
+    }
+
+    @Test
+    void shouldRemoveOnlyTheBindingWithTheGivenArguments(InteropFixture lab) throws Exception {
+        String exchange = lab.deleteExchangeAfterTest(lab.name("source"));
+        management.exchange(exchange).declare();
+        String queue = management.queue().exclusive(true).declare().name();
+        management.binding().sourceExchange(exchange).destinationQueue(queue).key(ODD).bind();
+        management.binding().sourceExchange(exchange).destinationQueue(queue).key(ODD).argument("n", 1).bind();
+        management.unbind().sourceExchange(exchange).destinationQueue(queue).key(ODD).unbind();
+        assertThat(publish(exchange, ODD)).isEqualTo(Publisher.Status.ACCEPTED);
+        management.unbind().sourceExchange(exchange).destinationQueue(queue).key(ODD).argument("n", 1).unbind();
+        assertThat(publish(exchange, ODD)).isEqualTo(Publisher.Status.RELEASED);
+    }
+
+    @Test
+    void shouldReportErrorsWithRabbitMqStatusCodes(InteropFixture lab) {
+        String queue = lab.deleteAfterTest(lab.name("queue"));
+        assertThatThrownBy(() -> management.queueInfo(queue))
+                .isInstanceOf(AmqpException.AmqpEntityDoesNotExistException.class);
+        management.queue(queue).declare();
+        assertThatThrownBy(() -> management.queue(queue).messageTtl(Duration.ofDays(1)).declare())
+                .hasMessageContaining("409");
+        assertThatThrownBy(() -> management.queue("amq.mine").declare()).hasMessageContaining("403");
+        assertThatThrownBy(() -> management.exchangeDelete("amq.topic")).hasMessageContaining("403");
+    }
+}
