@@ -3,16 +3,29 @@ package io.sluicemq.broker.vhost;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.RoutingArguments;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /**
- * Checks that a redeclaration matches an existing queue in all properties and arguments; integers compare by value
- * regardless of width. For an auto-created queue only the arguments in the declaration are compared, since no client
- * chose the others. An auto-create request matches any existing queue.
+ * Checks that a redeclaration would have the same effect as the declaration of an existing queue. An explicit default
+ * equals an absent argument, and arguments that the broker does not interpret are ignored. For an auto-created queue
+ * only the arguments in the declaration are compared, since no client chose the others. An auto-create request matches
+ * any existing queue.
  */
 public final class QueueRedeclarationCheck {
+
+    /** Arguments whose effect cannot be compared through {@link QueueOptions}. */
+    private static final Set<String> COMPARED_BY_VALUE = Set.of(
+            "x-filter", "x-shared", "x-consumer-timeout", QueueSpec.SUBSCRIPTION_TOPIC, QueueSpec.SUBSCRIPTION_KEY,
+            LinkQueueSpec.ARGUMENT);
 
     private QueueRedeclarationCheck() {}
 
@@ -30,13 +43,16 @@ public final class QueueRedeclarationCheck {
         if (RoutingArguments.of(current.arguments()).equals(RoutingArguments.of(received.arguments()))) {
             return null;
         }
-        TreeSet<String> names = new TreeSet<>(received.arguments().keySet());
-        if (!isAutoCreated(current)) {
-            names.addAll(current.arguments().keySet());
+        Map<String, Object> wanted = new HashMap<>(isAutoCreated(current) ? current.arguments() : Map.of());
+        wanted.putAll(received.arguments());
+        Set<String> names = new TreeSet<>(COMPARED_BY_VALUE);
+        QueueOptions effect = effect(current, current.arguments());
+        if (!Objects.equals(effect, effect(current, wanted))) {
+            names.add(firstEffectiveDifference(current, effect, wanted));
         }
         for (String name : names) {
             Object now = current.arguments().get(name);
-            Object requested = received.arguments().get(name);
+            Object requested = wanted.get(name);
             if (!RoutingArguments.of(entry(name, now)).equals(RoutingArguments.of(entry(name, requested)))) {
                 return new BrokerError.Inequivalent(
                         Kind.QUEUE, current.name(), virtualHost, name, describe(requested, now),
@@ -44,6 +60,39 @@ public final class QueueRedeclarationCheck {
             }
         }
         return null;
+    }
+
+    /** Finds an argument that changes the effect. Bisects, because a declaration can have thousands of arguments. */
+    private static String firstEffectiveDifference(QueueSpec current, QueueOptions effect, Map<String, Object> wanted) {
+        List<String> names = Stream.concat(current.arguments().keySet().stream(), wanted.keySet().stream())
+                .distinct()
+                .sorted()
+                .toList();
+        int same = 0;
+        int different = names.size();
+        while (different - same > 1) {
+            int middle = (same + different) / 2;
+            Map<String, Object> mixed = new HashMap<>(current.arguments());
+            names.subList(0, middle).forEach(name -> mixed.compute(name, (_, _) -> wanted.get(name)));
+            if (Objects.equals(effect, effect(current, mixed))) {
+                same = middle;
+            } else {
+                different = middle;
+            }
+        }
+        return names.get(same);
+    }
+
+    /** Returns the options that the queue would have with these arguments, or null if they are invalid. */
+    private static QueueOptions effect(QueueSpec queue, Map<String, Object> arguments) {
+        Map<String, Object> parsed = new HashMap<>(arguments);
+        parsed.keySet().removeAll(COMPARED_BY_VALUE);
+        try {
+            return QueueOptions.parse(
+                    new QueueSpec(queue.name(), queue.durable(), queue.exclusive(), queue.autoDelete(), parsed), "");
+        } catch (QueueOptions.InvalidQueueArgumentException e) {
+            return null;
+        }
     }
 
     private static boolean isAutoCreated(QueueSpec queue) {

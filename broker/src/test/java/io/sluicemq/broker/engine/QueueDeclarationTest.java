@@ -127,6 +127,20 @@ class QueueDeclarationTest {
                 reply -> client.client.declareQueue(new QueueSpec("q", durable, false, false, arguments), reply));
     }
 
+    @Test
+    void shouldCompareRedeclarationsByEffect() {
+        declares(true, Map.of("app-owner", "a")).result();
+        declares(true, Map.of()).result();
+        Map.<String, Object>of(
+                "x-queue-type", "classic", "app-owner", "b", "x-mine", 1, "x-overflow", "drop-head",
+                "x-single-active-consumer", false, "x-queue-mode", "lazy")
+                .forEach((name, value) -> declares(true, Map.of(name, value)).result());
+        Map.<String, Object>of("x-queue-type", "quorum", "x-max-length", 1, "x-consumer-timeout", 90_000, "x-expires", 0)
+                .forEach((name, value) -> assertThat(declares(true, Map.of("a", 1, name, value, "z", 1)).error())
+                        .isInstanceOfSatisfying(
+                                BrokerError.Inequivalent.class, e -> assertThat(e.property()).isEqualTo(name)));
+    }
+
     /** No client chose the arguments of an auto-created queue. */
     @Test
     void shouldIgnoreExtraArgumentsOfAnAutoCreatedQueue() {

@@ -44,7 +44,7 @@ import java.util.function.Function;
  * </pre>
  *
  * {@link ArgumentValidator} handles {@code x-consumer-timeout} and the unsupported arguments of other brokers.
- * Other arguments are stored and compared on redeclaration but have no effect, as clients expect. Unknown
+ * Other arguments are stored but have no effect, as clients expect. Unknown
  * {@code qpid.} and {@code x-qpid-} arguments are rejected, because they would change the queue's behaviour.
  */
 public record QueueOptions(
