@@ -46,7 +46,7 @@ final class ConfigCommand implements Runnable {
                 "Also reads certificate and key files. Does not open ports or modify the data directory.",
                 "Exit codes: 0 valid, 2 invalid (one line per error, with file, line and column).",
                 "",
-                "  sluicemq config check --config /etc/sluicemq.yaml"
+                "  sluicemq config check /etc/sluicemq.yaml"
             })
     int check(@Mixin ConfigOptionsMixin selection) {
         return ConfigInspector.check(selection.options(), out(), err());
@@ -72,7 +72,7 @@ final class ConfigCommand implements Runnable {
                 "",
                 "Values without a source are defaults. Secrets are masked.",
                 "",
-                "  sluicemq config show-effective --config /etc/sluicemq.yaml"
+                "  sluicemq config show-effective /etc/sluicemq.yaml"
             })
     int showEffective(@Mixin ConfigOptionsMixin selection) {
         return ConfigInspector.showEffective(selection.options(), out(), err());

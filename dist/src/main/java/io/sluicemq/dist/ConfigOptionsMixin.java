@@ -4,13 +4,23 @@ import io.sluicemq.server.ServeOptions;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /** The configuration options shared by {@code serve} and {@code config}. */
 final class ConfigOptionsMixin {
 
     @Option(names = "--config", paramLabel = "FILE", description = "YAML configuration file (default: none).")
     private Path config;
+
+    @Parameters(arity = "0..1", paramLabel = "FILE", description = "The same as --config FILE.")
+    private Path file;
+
+    @Spec(Spec.Target.MIXEE)
+    private CommandSpec command;
 
     @Option(names = "--data", paramLabel = "DIR", description = "Data directory, created if missing (default: data).")
     private Path data;
@@ -30,6 +40,9 @@ final class ConfigOptionsMixin {
     private List<String> set = new ArrayList<>();
 
     ServeOptions options() {
-        return new ServeOptions(config, data, host, port, ioThreads, set, System.getenv());
+        if (config != null && file != null) {
+            throw new ParameterException(command.commandLine(), "give either FILE or --config, not both");
+        }
+        return new ServeOptions(file == null ? config : file, data, host, port, ioThreads, set, System.getenv());
     }
 }

@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -92,6 +95,17 @@ class MainTest {
     @Test
     void shouldRejectDeprecatedAndCurrentOptionTogether() {
         assertThat(run("config", "check", "--loops", "1", "--io-threads", "2")).isEqualTo(2);
+    }
+
+    @Test
+    void shouldTakeTheConfigurationFileAsAnArgument(@TempDir Path temp) throws Exception {
+        String good = Files.writeString(temp.resolve("good.yaml"), "io-threads: 2").toString();
+        String bad = Files.writeString(temp.resolve("bad.yaml"), "io-threads: many").toString();
+        assertThat(run("config", "check", good)).isZero();
+        assertThat(run("config", "show-effective", good)).isZero();
+        assertThat(run("config", "check", bad)).isEqualTo(2);
+        assertThat(err.toString()).contains("bad.yaml:1");
+        assertThat(run("config", "check", good, "--config", good)).isEqualTo(2);
     }
 
     @Test
