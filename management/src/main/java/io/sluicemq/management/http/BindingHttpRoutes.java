@@ -3,6 +3,7 @@ package io.sluicemq.management.http;
 import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.users.AdminRole;
+import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
@@ -87,11 +88,15 @@ final class BindingHttpRoutes {
     }
 
     static String propertiesKey(BindingSpec binding) {
-        String key = URLEncoder.encode(binding.routingKey(), StandardCharsets.UTF_8).replace("+", "%20");
+        String key = formEncode(binding.routingKey());
         if (binding.arguments().isEmpty()) {
             return key.isEmpty() ? "~" : key;
         }
         return key + "~" + hash(binding.arguments());
+    }
+
+    private static String formEncode(String text) {
+        return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("*", "%2A");
     }
 
     private static String hash(Map<String, Object> arguments) {
@@ -155,10 +160,14 @@ final class BindingHttpRoutes {
     }
 
     private static boolean hasKey(BindingSpec binding, String key) {
-        return propertiesKey(binding).equals(key)
-                || binding.arguments().isEmpty() && !key.isEmpty() && binding.routingKey().equals(key)
-                || !binding.arguments().isEmpty()
-                        && (binding.routingKey() + "~" + hash(binding.arguments())).equals(key);
+        String[] parts = key.split("~", 2);
+        String hash = binding.arguments().isEmpty() ? "" : hash(binding.arguments());
+        try {
+            return binding.routingKey().equals(URLDecoder.decode(parts[0], StandardCharsets.UTF_8))
+                    && hash.equals(parts.length == 2 ? parts[1] : "");
+        } catch (IllegalArgumentException e) {
+            throw ApiException.badRequest("the properties key '" + key + "' has an invalid percent-encoding");
+        }
     }
 
     private ApiResponse one(ApiRequest call, boolean toExchange) {
@@ -173,7 +182,9 @@ final class BindingHttpRoutes {
                 ExchangeHttpRoutes.resolveName(call.path("source")), call.path("destination"), toExchange,
                 call.text("routing_key", ""), call.arguments("arguments"));
         call.await(broker.bind(call.actor(), host, binding));
-        return ApiResponse.of(201).withHeader("Location", propertiesKey(binding));
+        // Relative to the request's path. Clients decode the last segment to obtain the properties key.
+        String location = formEncode(binding.destination()) + "/" + formEncode(propertiesKey(binding));
+        return ApiResponse.of(201).withHeader("Location", location.replace("+", "%20"));
     }
 
     private ApiResponse unbind(ApiRequest call, boolean toExchange) {

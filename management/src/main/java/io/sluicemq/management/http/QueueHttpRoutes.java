@@ -13,6 +13,7 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.BrokerSnapshotCache.SortEntry;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
@@ -174,7 +175,7 @@ final class QueueHttpRoutes {
         ObjectNode json = ApiJson.object()
                 .put("name", queue.name())
                 .put("vhost", queue.descriptor().virtualHost())
-                .put("type", "classic")
+                .put("type", Objects.toString(spec.arguments().get("x-queue-type"), "classic"))
                 .put("node", node)
                 .put("durable", spec.durable())
                 .put("auto_delete", spec.autoDelete())

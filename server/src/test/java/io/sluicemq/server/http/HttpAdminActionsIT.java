@@ -170,7 +170,7 @@ class HttpAdminActionsIT {
         HttpTestClient.Response bound =
                 http.post("/api/bindings/%2F/e/logs/q/q", "{\"routing_key\":\"a.#\",\"arguments\":{}}");
         assertThat(bound.status()).isEqualTo(201);
-        assertThat(bound.header("Location")).isEqualTo("a.%23");
+        assertThat(bound.header("Location")).isEqualTo("q/a.%2523");
         assertThat(http.post("/api/bindings/%2F/e/logs/e/amq.fanout", "{\"routing_key\":\"b\"}").status())
                 .isEqualTo(201);
         assertThat(http.get("/api/bindings/%2F/e/logs/e/amq.fanout").json()).hasSize(1);
