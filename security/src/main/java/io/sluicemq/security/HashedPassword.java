@@ -8,6 +8,8 @@ import java.util.Objects;
  *
  * <p>Verification is deliberately slow, so the last correct password is cached as an HMAC with a per-process key.
  * Changing a password creates a new instance with an empty cache.
+ *
+ * <p>An {@linkplain #imported imported} password has no SCRAM keys; its first successful verification derives them.
  */
 public final class HashedPassword {
 
@@ -18,11 +20,40 @@ public final class HashedPassword {
 
     private final ScramKeys sha256;
     private final ScramKeys sha512;
+    private final ImportedPasswordHash imported;
+    private volatile HashedPassword rehashed;
     private volatile byte[] cachedMac;
 
     private HashedPassword(ScramKeys sha256, ScramKeys sha512) {
         this.sha256 = sha256;
         this.sha512 = sha512;
+        this.imported = null;
+    }
+
+    private HashedPassword(ImportedPasswordHash imported) {
+        this.sha256 = null;
+        this.sha512 = null;
+        this.imported = imported;
+    }
+
+    /**
+     * Parses a RabbitMQ password hash, given as {@code sha256:}, {@code sha512:} or {@code md5:} followed by base 64.
+     *
+     * @throws IllegalArgumentException if it is malformed; the message does not quote the input
+     */
+    public static HashedPassword imported(String text) {
+        String[] parts = text.split(":", 2);
+        return new HashedPassword(new ImportedPasswordHash(parts[0], parts.length == 2 ? parts[1] : ""));
+    }
+
+    /** Returns the input of {@link #imported}, or null if the password is stored as SCRAM keys. */
+    public String importedHash() {
+        return imported == null ? null : imported.algorithm() + ":" + imported.base64();
+    }
+
+    /** Returns the replacement for an imported password that has been verified, otherwise null. */
+    public HashedPassword rehashed() {
+        return rehashed;
     }
 
     /**
@@ -84,6 +115,9 @@ public final class HashedPassword {
      * @param prepared the password after SASLprep; null, which never matches, if SASLprep rejected it
      */
     boolean matches(byte[] password, String prepared) {
+        if (imported != null) {
+            return matchesImported(password, prepared);
+        }
         ScramKeys keys = keys(VERIFICATION_HASH);
         // Hash even an invalid password, so that timing reveals nothing.
         boolean valid = keys.matches(VERIFICATION_HASH, prepared == null ? "\0" : prepared) && prepared != null;
@@ -93,6 +127,22 @@ public final class HashedPassword {
         return valid;
     }
 
+    private boolean matchesImported(byte[] password, String prepared) {
+        if (!imported.matches(password)) {
+            verifyDecoy(new DecoyScramKeyGenerator(null, true), "imported"); // fail as slowly as for any other user
+            return false;
+        }
+        byte[] mac = ScramHash.SHA_256.hmac(PROCESS_KEY, password);
+        // SCRAM cannot represent a password that SASLprep rejects, so that one keeps its imported hash.
+        if (prepared != null && rehashed == null) {
+            HashedPassword replacement = of(prepared);
+            replacement.cachedMac = mac;
+            rehashed = replacement;
+        }
+        cachedMac = mac;
+        return true;
+    }
+
     /** Spends as much time as {@link #matches}, for an unknown user. */
     static void verifyDecoy(DecoyScramKeyGenerator decoys, String name) {
         decoys.keys(VERIFICATION_HASH, name).matches(VERIFICATION_HASH, "\0");
@@ -100,13 +150,13 @@ public final class HashedPassword {
 
     @Override
     public boolean equals(Object other) {
-        return other instanceof HashedPassword password && sha256.equals(password.sha256)
-                && sha512.equals(password.sha512);
+        return other instanceof HashedPassword password && Objects.equals(sha256, password.sha256)
+                && Objects.equals(sha512, password.sha512) && Objects.equals(imported, password.imported);
     }
 
     @Override
     public int hashCode() {
-        return Objects.hash(sha256, sha512);
+        return Objects.hash(sha256, sha512, imported);
     }
 
     @Override

@@ -21,6 +21,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -61,6 +62,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     private final LongAdder failures = new LongAdder();
     private final LongAdder delayedLogins = new LongAdder();
     private final LoginThrottle throttle;
+    private volatile BiConsumer<String, HashedPassword> rehashListener = (_, _) -> {};
 
     /**
      * Creates an authenticator that reads the current {@code users} for every login.
@@ -78,6 +80,24 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         this.anonymousAllowed = anonymousAllowed;
         this.hashExecutor = hashExecutor;
         this.throttle = new LoginThrottle(failuresPerMinute);
+    }
+
+    /**
+     * Sets the listener for a user's name and imported password once that is {@linkplain HashedPassword#rehashed
+     * rehashed}. It runs on a hashing thread before the login completes, and may block.
+     */
+    public void onRehashed(BiConsumer<String, HashedPassword> listener) {
+        rehashListener = listener;
+    }
+
+    /** Throws {@link AuthenticationException} on a mismatch. */
+    private SaslStep verifyAndRehash(AuthenticationResult.Deferred deferred) {
+        SaslStep step = deferred.verification().get();
+        User user = users.get().find(deferred.user());
+        if (user != null && user.storedPassword() != null && user.storedPassword().rehashed() != null) {
+            rehashListener.accept(user.name(), user.storedPassword());
+        }
+        return step;
     }
 
     @Override
@@ -187,7 +207,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             CompletableFuture<Optional<User>> future = new CompletableFuture<>();
             boolean submitted = hashExecutor.tryRun(() -> {
                 try {
-                    var _ = ((AuthenticationResult.Deferred) result).verification().get(); // throws on a mismatch
+                    verifyAndRehash((AuthenticationResult.Deferred) result);
                     throttle.onSuccess(peer, name);
                     future.complete(Optional.ofNullable(all.find(name)));
                 } catch (AuthenticationException e) {
@@ -260,7 +280,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     private Runnable runVerification(AuthenticationResult.Deferred deferred, Consumer<SaslStep> done,
             Consumer<AuthenticationException> refused) {
         try {
-            SaslStep step = deferred.verification().get();
+            SaslStep step = verifyAndRehash(deferred);
             return () -> done.accept(step);
         } catch (AuthenticationException e) {
             return () -> refused.accept(e);

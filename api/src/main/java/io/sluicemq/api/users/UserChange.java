@@ -1,5 +1,6 @@
 package io.sluicemq.api.users;
 
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -10,10 +11,13 @@ import org.jspecify.annotations.Nullable;
  * @param password empty to remove the password and allow only certificate login
  * @param role empty to remove the role
  * @param limits the limits to change; {@link io.sluicemq.base.Quota#UNLIMITED} removes one
+ * @param importedHash a RabbitMQ password hash that replaces the password, such as {@code sha256:BASE64}
+ * @param tags labels that the HTTP API reports back; they grant nothing
  */
 public record UserChange(
         @Nullable Optional<String> password, @Nullable Optional<AdminRole> role, @Nullable Boolean loopbackOnly,
-        Map<UserLimit, Long> limits, @Nullable Boolean link) {
+        Map<UserLimit, Long> limits, @Nullable Boolean link, @Nullable String importedHash,
+        @Nullable List<String> tags) {
 
     public UserChange {
         limits = Map.copyOf(limits);
@@ -26,12 +30,12 @@ public record UserChange(
 
     public UserChange(@Nullable Optional<String> password, @Nullable Optional<AdminRole> role,
             @Nullable Boolean loopbackOnly, Map<UserLimit, Long> limits) {
-        this(password, role, loopbackOnly, limits, null);
+        this(password, role, loopbackOnly, limits, null, null, null);
     }
 
     /** Sets whether another broker may run links as this user. */
     public UserChange withLink(@Nullable Boolean allowed) {
-        return new UserChange(password, role, loopbackOnly, limits, allowed);
+        return new UserChange(password, role, loopbackOnly, limits, allowed, importedHash, tags);
     }
 
     /** Omits the password. */

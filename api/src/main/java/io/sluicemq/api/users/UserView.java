@@ -1,5 +1,6 @@
 package io.sluicemq.api.users;
 
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
@@ -10,7 +11,8 @@ import java.util.Optional;
  * @param changeable false for users defined in the configuration file
  * @param permissions by virtual host, with no access to unlisted ones; an empty Optional grants full access
  * @param link whether another broker may run links as this user
+ * @param tags the labels last set over HTTP
  */
 public record UserView(
         String name, Optional<AdminRole> role, boolean loopbackOnly, boolean hasPassword, boolean changeable,
-        Optional<Map<String, PermissionPatterns>> permissions, UserLimits limits, boolean link) {}
+        Optional<Map<String, PermissionPatterns>> permissions, UserLimits limits, boolean link, List<String> tags) {}

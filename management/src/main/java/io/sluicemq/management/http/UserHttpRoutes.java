@@ -12,6 +12,9 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -21,6 +24,7 @@ final class UserHttpRoutes {
 
     private static final String USER = "/api/users/{name}";
     private static final String PERMISSION = "/api/permissions/{vhost}/{name}";
+    private static final Pattern TAGS = Pattern.compile("[\\p{L}\\p{N}_.:/@=, -]{0,1024}");
     private static final String REGEX = "regex:";
     private static final PermissionPatterns ALL =
             new PermissionPatterns(List.of("#"), List.of("#"), List.of("#"));
@@ -42,7 +46,7 @@ final class UserHttpRoutes {
                 HttpRoute.get(USER, AdminRole.ADMINISTRATOR, "A user", this::one),
                 HttpRoute.put(USER, AdminRole.ADMINISTRATOR, "Creates or updates a user",
                         "`password`, `tags` (monitor, operator or administrator; empty for none), `loopback_only`,"
-                                + " `link`",
+                                + " `link`; instead of `password`, RabbitMQ's `password_hash` and `hashing_algorithm`",
                         this::put),
                 HttpRoute.delete(USER, AdminRole.ADMINISTRATOR, "Removes a user", this::delete),
                 HttpRoute.get(USER + "/permissions", AdminRole.ADMINISTRATOR, "The permissions of a user",
@@ -93,7 +97,13 @@ final class UserHttpRoutes {
     private static ObjectNode json(UserView user) {
         ObjectNode json = ApiJson.object().put("name", user.name());
         ArrayNode tags = json.putArray("tags");
-        user.role().ifPresent(role -> tags.add(CommonJsonFields.lowerCase(role)));
+        if (role(user.tags()).equals(user.role())) {
+            user.tags().forEach(tags::add);
+        } else { // the role was not set through tags
+            user.role().ifPresent(role -> tags.add(CommonJsonFields.lowerCase(role)));
+        }
+        ObjectNode limits = json.putObject("limits");
+        user.limits().limits().forEach((limit, max) -> limits.put(limit.key(), max));
         return json.put("loopback_only", user.loopbackOnly())
                 .put("link", user.link())
                 .put("has_password", user.hasPassword())
@@ -103,34 +113,47 @@ final class UserHttpRoutes {
     private ApiResponse put(ApiRequest call) {
         boolean exists = users.find(call.path("name")).isPresent();
         String password = call.text("password", null);
-        JsonNode loopback = call.json().path("loopback_only");
+        String hash = call.text("password_hash", null);
+        Optional<String> plaintext = Optional.ofNullable(password).filter(text -> !text.isEmpty());
+        String imported = hash == null || hash.isEmpty() ? null : hashingAlgorithm(call) + ":" + hash;
+        if (plaintext.isPresent() && imported != null) {
+            throw ApiException.badRequest("expected either password or password_hash, not both");
+        }
+        List<String> tags = call.json().has("tags") ? tags(call.json().path("tags")) : null;
         UserChange change = new UserChange(
-                password == null ? null : Optional.of(password), role(call.json().path("tags")),
-                loopback.isMissingNode() ? null : (Boolean) call.flag("loopback_only", false))
-                .withLink(call.json().has("link") ? (Boolean) call.flag("link", false) : null);
+                password == null && hash == null ? null : plaintext, tags == null ? null : role(tags),
+                optionalFlag(call, "loopback_only"), Map.of(), optionalFlag(call, "link"), imported, tags);
         return change(() -> users.put(call.path("name"), change, by(call)), exists ? 204 : 201);
     }
 
-    /** Returns the highest role among the tags, accepting RabbitMQ's names; null if the field is absent. */
-    private static Optional<AdminRole> role(JsonNode tags) {
-        if (tags.isMissingNode()) {
-            return null;
+    private static Boolean optionalFlag(ApiRequest call, String name) {
+        return call.json().has(name) ? (Boolean) call.flag(name, false) : null;
+    }
+
+    private static String hashingAlgorithm(ApiRequest call) {
+        return call.text("hashing_algorithm", "sha256").replace("rabbit_password_hashing_", "");
+    }
+
+    /** Reads an array or a comma-separated string. */
+    private static List<String> tags(JsonNode tags) {
+        String text = tags.isArray()
+                ? tags.valueStream().map(each -> each.asString("")).collect(Collectors.joining(","))
+                : tags.asString("");
+        if (!TAGS.matcher(text).matches()) {
+            throw ApiException.badRequest("invalid tags: expected at most 1024 letters, digits and _.:/@=-");
         }
-        List<String> names = new ArrayList<>();
-        if (tags.isArray()) {
-            tags.forEach(each -> names.add(each.asString("")));
-        } else {
-            names.addAll(List.of(tags.asString("").split(",")));
-        }
+        return Stream.of(text.split(",")).map(String::strip).filter(tag -> !tag.isEmpty()).toList();
+    }
+
+    /** Returns the highest role among the tags, accepting RabbitMQ's names. Other tags grant nothing. */
+    private static Optional<AdminRole> role(List<String> names) {
         AdminRole highest = null;
         for (String name : names) {
-            AdminRole role = switch (name.strip().toLowerCase(Locale.ROOT)) {
+            AdminRole role = switch (name.toLowerCase(Locale.ROOT)) {
                 case "administrator" -> AdminRole.ADMINISTRATOR;
                 case "operator", "management", "policymaker" -> AdminRole.OPERATOR;
                 case "monitor", "monitoring" -> AdminRole.MONITOR;
-                case "" -> null;
-                default -> throw ApiException.badRequest(
-                        "unknown user tag '" + name.strip() + "': expected monitor, operator or administrator");
+                default -> null;
             };
             if (role != null && (highest == null || role.includes(highest))) {
                 highest = role;
@@ -167,7 +190,7 @@ final class UserHttpRoutes {
     }
 
     private String regex(List<String> patterns) {
-        return patterns.equals(List.of("#")) ? ".*" : users.regex(patterns);
+        return patterns.isEmpty() ? "" : users.regex(patterns);
     }
 
     private ApiResponse ofUser(ApiRequest call) {
@@ -203,7 +226,7 @@ final class UserHttpRoutes {
     /** Converts a RabbitMQ permission expression to patterns; an empty list matches nothing. */
     private static List<String> patterns(String regex) {
         return switch (regex) {
-            case "", "^$" -> List.of();
+            case "" -> List.of();
             case ".*" -> List.of("#");
             default -> List.of(REGEX + regex);
         };

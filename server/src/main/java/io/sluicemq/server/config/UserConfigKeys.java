@@ -162,12 +162,19 @@ public final class UserConfigKeys {
             "password-sha-512", OptionType.STRING, "The keys of SCRAM-SHA-512: iterations, salt, StoredKey, ServerKey.")
             .secret();
 
+    public static final Option<String> STORED_IMPORTED = Option.of(
+            "password-imported", OptionType.STRING, "A RabbitMQ password hash, replaced at the first login.")
+            .secret();
+
+    public static final Option<String> STORED_TAGS =
+            Option.of("tags", OptionType.STRING, "Comma-separated labels that the HTTP API reports.");
+
     public static final ConfigSectionList STORED_USERS = new ConfigSectionList(
             "users",
             "Stored users.",
             USER_NAME,
-            new ConfigSection("USER", "One user.", USER_NAME, STORED_SHA_256, STORED_SHA_512, USER_LOOPBACK_ONLY,
-                    USER_LINK,
+            new ConfigSection("USER", "One user.", USER_NAME, STORED_SHA_256, STORED_SHA_512, STORED_IMPORTED,
+                    STORED_TAGS, USER_LOOPBACK_ONLY, USER_LINK,
                     USER_ROLE,
                     USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE,
                     USER_MAX_SUSPENDED_LINKS));

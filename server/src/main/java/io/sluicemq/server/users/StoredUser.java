@@ -20,21 +20,22 @@ import java.util.TreeMap;
  *
  * @param password null for certificate-only login
  * @param permissions grants by virtual host, with no access elsewhere
+ * @param tags the labels last set over HTTP; they grant nothing
  */
 public record StoredUser(
         String name, HashedPassword password, Optional<AdminRole> role, boolean loopbackOnly,
-        Map<String, PermissionGrant> permissions, UserLimits limits, boolean link) {
+        Map<String, PermissionGrant> permissions, UserLimits limits, boolean link, List<String> tags) {
 
     public StoredUser {
         permissions = Map.copyOf(permissions);
     }
 
     StoredUser withPassword(HashedPassword other) {
-        return new StoredUser(name, other, role, loopbackOnly, permissions, limits, link);
+        return new StoredUser(name, other, role, loopbackOnly, permissions, limits, link, tags);
     }
 
     StoredUser withLimits(UserLimits others) {
-        return new StoredUser(name, password, role, loopbackOnly, permissions, others, link);
+        return new StoredUser(name, password, role, loopbackOnly, permissions, others, link, tags);
     }
 
     /** @param grant null revokes access to the virtual host */
@@ -45,7 +46,7 @@ public record StoredUser(
         } else {
             all.put(virtualHost, grant);
         }
-        return new StoredUser(name, password, role, loopbackOnly, all, limits, link);
+        return new StoredUser(name, password, role, loopbackOnly, all, limits, link, tags);
     }
 
     User toUser() {
@@ -57,7 +58,7 @@ public record StoredUser(
 
     UserView toView() {
         return new UserView(
-                name, role, loopbackOnly, password != null, true, Optional.of(patterns(permissions)), limits, link);
+                name, role, loopbackOnly, password != null, true, Optional.of(patterns(permissions)), limits, link, tags);
     }
 
     static Map<String, PermissionPatterns> patterns(Map<String, PermissionGrant> grants) {

@@ -79,6 +79,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         this.published = new SnapshotRef<>(users);
         this.authenticator = new SaslAuthenticator(
                 published, config.anonymousLogin(), config.limits().maxLoginFailures());
+        authenticator.onRehashed(this::storeRehashed);
         warnIfFileExposed();
     }
 
@@ -233,7 +234,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
             permissions = Optional.empty();
         }
         return new UserView(user.name(), user.role(), user.loopbackOnly(), true, false, permissions, user.limits(),
-                user.link());
+                user.link(), List.of());
     }
 
     @Override
@@ -254,17 +255,29 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     /** Hashes the new password, if any, and returns a function that applies the change. */
     static UnaryOperator<StoredUser> toUpdate(UserChange change) {
-        HashedPassword password = change.password() == null || change.password().isEmpty()
-                ? null
-                : stored(change.password().get());
+        HashedPassword password = passwordOf(change);
         return user -> new StoredUser(
                 user.name(),
-                change.password() == null ? user.password() : password,
+                change.password() == null && password == null ? user.password() : password,
                 change.role() == null ? user.role() : change.role(),
                 change.loopbackOnly() == null ? user.loopbackOnly() : change.loopbackOnly(),
                 user.permissions(),
                 user.limits().with(change.limits()),
-                change.link() == null ? user.link() : change.link());
+                change.link() == null ? user.link() : change.link(),
+                change.tags() == null ? user.tags() : change.tags());
+    }
+
+    /** Replaces an imported hash, unless the password has been changed in the meantime. */
+    private void storeRehashed(String name, HashedPassword imported) {
+        try {
+            change(name, "rehash at first login", users -> users.find(name)
+                    .filter(user -> imported.equals(user.password()))
+                    .map(user -> users.with(user.withPassword(imported.rehashed())))
+                    .orElse(users));
+        } catch (UserChangeException e) {
+            // change() has logged any file error, and the login is valid regardless.
+            LOG.debug("User '{}' keeps the imported password hash", name, e);
+        }
     }
 
     static StoredUser newUser(String name) {
@@ -274,12 +287,15 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
             throw new UserChangeException(UserChangeException.Reason.INVALID,
                     "invalid user name '" + name + "': expected " + e.expected(), e);
         }
-        return new StoredUser(name, null, Optional.empty(), false, Map.of(), UserLimits.NONE, false);
+        return new StoredUser(name, null, Optional.empty(), false, Map.of(), UserLimits.NONE, false, List.of());
     }
 
-    private static HashedPassword stored(String password) {
+    private static HashedPassword passwordOf(UserChange change) {
         try {
-            return HashedPassword.of(password);
+            if (change.importedHash() != null) {
+                return HashedPassword.imported(change.importedHash());
+            }
+            return change.password() == null ? null : change.password().map(HashedPassword::of).orElse(null);
         } catch (IllegalArgumentException e) {
             throw new UserChangeException(UserChangeException.Reason.INVALID, e.getMessage(), e);
         }

@@ -118,7 +118,8 @@ public final class UsersFile {
                     section.get(UserConfigKeys.USER_LOOPBACK_ONLY),
                     PermissionsReader.read(section),
                     PermissionsReader.limits(section),
-                    section.get(UserConfigKeys.USER_LINK))));
+                    section.get(UserConfigKeys.USER_LINK),
+                    section.find(UserConfigKeys.STORED_TAGS).map(tags -> List.of(tags.split(","))).orElse(List.of()))));
         }
         byte[] secret = secret(settings, problems);
         if (!problems.isEmpty()) {
@@ -145,7 +146,10 @@ public final class UsersFile {
         Optional<String> sha256 = user.find(UserConfigKeys.STORED_SHA_256);
         Optional<String> sha512 = user.find(UserConfigKeys.STORED_SHA_512);
         if (sha256.isEmpty() && sha512.isEmpty()) {
-            return null;
+            return importedPassword(user, problems);
+        }
+        if (user.find(UserConfigKeys.STORED_IMPORTED).isPresent()) {
+            problems.add(error(user, UserConfigKeys.STORED_IMPORTED, "expected either this key or SCRAM keys"));
         }
         Option<String> option = sha256.isPresent() ? UserConfigKeys.STORED_SHA_256 : UserConfigKeys.STORED_SHA_512;
         if (sha256.isEmpty() || sha512.isEmpty()) {
@@ -157,6 +161,15 @@ public final class UsersFile {
             return HashedPassword.parse(sha256.get(), sha512.get());
         } catch (IllegalArgumentException e) {
             problems.add(error(user, option, "the stored password of user " + name + " is corrupt: " + e.getMessage()));
+            return null;
+        }
+    }
+
+    private static HashedPassword importedPassword(ConfigValues user, List<ConfigProblem> problems) {
+        try {
+            return user.find(UserConfigKeys.STORED_IMPORTED).map(HashedPassword::imported).orElse(null);
+        } catch (IllegalArgumentException e) {
+            problems.add(error(user, UserConfigKeys.STORED_IMPORTED, e.getMessage()));
             return null;
         }
     }
@@ -241,7 +254,12 @@ public final class UsersFile {
         if (user.link()) {
             entries.add(entry(UserConfigKeys.USER_LINK, plain("true")));
         }
-        if (user.password() != null) {
+        if (!user.tags().isEmpty()) {
+            entries.add(entry(UserConfigKeys.STORED_TAGS, quoted(String.join(",", user.tags()))));
+        }
+        if (user.password() != null && user.password().importedHash() != null) {
+            entries.add(entry(UserConfigKeys.STORED_IMPORTED, quoted(user.password().importedHash())));
+        } else if (user.password() != null) {
             entries.add(entry(UserConfigKeys.STORED_SHA_256, quoted(user.password().sha256())));
             entries.add(entry(UserConfigKeys.STORED_SHA_512, quoted(user.password().sha512())));
         }

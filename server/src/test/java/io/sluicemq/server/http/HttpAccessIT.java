@@ -166,7 +166,7 @@ class HttpAccessIT {
         assertThat(http.get("/api/permissions/%2F/shopper").status()).isEqualTo(404);
         HttpTestClient.Response fixed = http.put("/api/users/looker", "{\"tags\":\"administrator\"}");
         assertThat(fixed.status()).as("defined in the configuration").isEqualTo(409);
-        assertThat(http.put("/api/users/new", "{\"tags\":\"king\"}").status()).isEqualTo(400);
+        assertThat(http.put("/api/users/new", "{\"tags\":\"${king}\"}").status()).isEqualTo(400);
     }
 
     @Test

@@ -87,7 +87,7 @@ class UserRegistryIT {
         assertThat(login("ann", "brush", REMOTE)).isEmpty();
         assertThat(users.find("ann")).contains(
                 new UserView("ann", Optional.of(AdminRole.OPERATOR), false, false, true, Optional.of(Map.of()),
-                        UserLimits.NONE, false));
+                        UserLimits.NONE, false, List.of()));
     }
 
     @Test

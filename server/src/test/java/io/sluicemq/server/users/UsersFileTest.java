@@ -49,7 +49,7 @@ class UsersFileTest {
                 "b c", PermissionGrant.of(List.of(), List.of(), List.of("x"))),
                 new UserLimits(Map.of(
                         UserLimit.CONNECTIONS, 7L, UserLimit.MESSAGE_BYTES, 65_536L, UserLimit.QUEUES, 0L)),
-                false);
+                false, List.of());
     }
 
     @Test
@@ -57,7 +57,7 @@ class UsersFileTest {
         UsersFileContents written = file.change(users -> users
                 .with(user("ann"))
                 .with(user("\"quo\\ted\": é\u200b#"))
-                .with(new StoredUser("certified", null, Optional.empty(), false, Map.of(), UserLimits.NONE, true)));
+                .with(new StoredUser("certified", null, Optional.empty(), false, Map.of(), UserLimits.NONE, true, List.of())));
         assertThat(file.read()).isEqualTo(written);
         assertThat(file.read().users()).hasSize(3).contains(user("ann"));
     }
