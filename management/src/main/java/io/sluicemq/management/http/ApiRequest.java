@@ -239,4 +239,9 @@ public final class ApiRequest {
     public List<String> visible(List<String> all) {
         return all.stream().filter(login.user()::canAccess).toList();
     }
+
+    /** Returns whether the user may see data that spans all virtual hosts. */
+    boolean seesWholeBroker() {
+        return login.hasRole(AdminRole.ADMINISTRATOR) || virtualHosts.get().stream().allMatch(login.user()::canAccess);
+    }
 }

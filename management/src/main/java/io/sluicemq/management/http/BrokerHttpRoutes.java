@@ -21,10 +21,12 @@ import tools.jackson.databind.node.ObjectNode;
 final class BrokerHttpRoutes {
 
     private final BrokerAdmin broker;
+    private final BrokerSnapshotCache snapshots;
     private final ServerAdmin server;
 
-    BrokerHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
+    BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, ServerAdmin server) {
         this.broker = broker;
+        this.snapshots = snapshots;
         this.server = server;
     }
 
@@ -48,6 +50,9 @@ final class BrokerHttpRoutes {
 
     private ApiResponse overview(ApiRequest call) {
         BrokerOverview overview = call.await(broker.overview());
+        if (!call.seesWholeBroker()) {
+            overview = snapshots.totals(call, call.visible(broker.virtualHosts())).restrict(overview);
+        }
         ObjectNode json = ApiJson.object()
                 .put("product_name", "SluiceMQ")
                 .put("product_version", server.version())

@@ -40,6 +40,7 @@ final class BrokerSnapshotCache {
     private final SingleFlightCache<List<AddressView>> addresses = new SingleFlightCache<>(System::nanoTime);
     private final SingleFlightCache<List<ConnectionView>> connections = new SingleFlightCache<>(System::nanoTime);
     private final Map<String, SingleFlightCache<List<SortEntry>>> sortEntries = new ConcurrentHashMap<>();
+    private final Map<String, SingleFlightCache<VirtualHostTotals>> totals = new ConcurrentHashMap<>();
     private volatile int connectionsSeen;
 
     record SortEntry(QueueDescriptor info, Comparable<?> key) {}
@@ -118,6 +119,24 @@ final class BrokerSnapshotCache {
             builders.forEach((host, builder) -> found.put(host, builder.sum()));
             return Map.copyOf(found);
         });
+    }
+
+    VirtualHostTotals totals(ApiRequest call, List<String> hosts) {
+        VirtualHostTotals sum = new VirtualHostTotals();
+        for (String host : hosts) {
+            var cache = totals.computeIfAbsent(host, _ -> new SingleFlightCache<>(System::nanoTime));
+            sum.add(get(call, broker.queueCount(host) > CACHE_THRESHOLD, cache, () -> queueTotals(call, host)));
+        }
+        connections(call).stream().filter(each -> hosts.contains(each.virtualHost())).forEach(sum::add);
+        return sum;
+    }
+
+    private VirtualHostTotals queueTotals(ApiRequest call, String host) {
+        VirtualHostTotals sum = new VirtualHostTotals();
+        List<QueueDescriptor> queues = broker.queues(host);
+        scan(call, queues, sum::add);
+        call.await(broker.consumers(queues)).forEach(sum::add);
+        return sum;
     }
 
     /** Never cached. */

@@ -173,9 +173,12 @@ final class FlowControlHttpRoutes {
             throw ApiException.badRequest("unknown event kind '" + kind + "'");
         }
         ArrayNode all = ApiJson.array();
+        boolean wholeBroker = call.seesWholeBroker();
         call.await(broker.events()).stream()
                 .filter(each -> kind == null || CommonJsonFields.lowerCase(each.kind()).equals(kind))
-                .filter(each -> each.virtualHost().isEmpty() || call.login().user().canAccess(each.virtualHost()))
+                .filter(each -> each.virtualHost().isEmpty()
+                        ? wholeBroker || each.kind() == BrokerEvent.Kind.SHORTAGE
+                        : call.login().user().canAccess(each.virtualHost()))
                 .limit(count)
                 .forEach(each -> all.addObject()
                         .put("at", each.atMillis())
@@ -193,6 +196,9 @@ final class FlowControlHttpRoutes {
     }
 
     private ApiResponse runtimeOverrides(ApiRequest call) {
+        if (!call.seesWholeBroker()) {
+            throw ApiException.forbidden("address settings require access to all virtual hosts");
+        }
         ArrayNode all = ApiJson.array();
         server.runtimeLimits().forEach(
                 (match, limits) -> all.addObject().put("match", match).set("value", ApiJson.tree(limits)));

@@ -37,7 +37,7 @@ public final class HttpApi {
         this.authenticator = new HttpBasicAuthenticator(server, LOGIN_CACHE_TTL, timeout);
         BrokerSnapshotCache snapshots = new BrokerSnapshotCache(broker);
         List<HttpRoute> routes = new ArrayList<>();
-        routes.addAll(new BrokerHttpRoutes(broker, server).routes());
+        routes.addAll(new BrokerHttpRoutes(broker, snapshots, server).routes());
         routes.addAll(new UserHttpRoutes(broker, server.users(), authenticator::clearCache).routes());
         routes.addAll(new LimitHttpRoutes(broker, server).routes());
         routes.addAll(new QueueHttpRoutes(broker, snapshots, server.nodeName()).routes());
