@@ -105,7 +105,8 @@ public final class ResourceNamePattern {
         if (matchesAll) {
             return true;
         }
-        return regex == null ? match(name, false) : regex.matcher(name).find();
+        // RabbitMQ's idiom for no access must not match the empty routing key of a topic.
+        return regex == null ? match(name, false) : !regex.pattern().equals("^$") && regex.matcher(name).find();
     }
 
     /** Returns whether this covers every name that a binding key matches. False for any regex but match-all. */

@@ -75,7 +75,7 @@ final class ScramMechanism implements SaslMechanism {
         boolean verified = verifyProof(message.proof(), hash.hmac(keys.storedKey(), authMessage));
         if (user == null) {
             throw new AuthenticationException(first.name(),
-                    "unknown user, or password not valid for SASLprep (RFC 4013)");
+                    "unknown user, imported hash (use PLAIN) or password invalid for SASLprep");
         }
         if (!verified) {
             throw new AuthenticationException(first.name(), "wrong password");

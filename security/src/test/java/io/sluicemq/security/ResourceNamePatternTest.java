@@ -61,6 +61,7 @@ class ResourceNamePatternTest {
         "regex:^orders, my-orders, false",
         "regex:^orders-.*$, orders-1, true",
         "regex:^$, x, false",
+        "regex:^$, '', false",
         "regex:.*, anything, true",
         "'regex:^(a|b)', b1, true",
         "regex:^amq\\., amq.topic, true"

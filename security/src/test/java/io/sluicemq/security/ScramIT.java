@@ -121,9 +121,9 @@ class ScramIT {
         LoginResult unknown = login("nobody", "pencil");
         assertThat(((BrokerError.LoginRefused) unknown.refusal).reason())
                 .isEqualTo(((BrokerError.LoginRefused) wrong.refusal).reason());
-        assertRefused(unknown, "unknown user, or password not valid for SASLprep (RFC 4013)");
+        assertRefused(unknown, "unknown user, imported hash (use PLAIN) or password invalid for SASLprep");
         assertRefused(
-                login("control", "tab\there"), "unknown user, or password not valid for SASLprep (RFC 4013)");
+                login("control", "tab\there"), "unknown user, imported hash (use PLAIN) or password invalid for SASLprep");
         assertRefused(login("guest", "guest"), "the user may only connect via loopback");
     }
 

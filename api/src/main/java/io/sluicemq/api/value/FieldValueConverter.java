@@ -74,7 +74,7 @@ public final class FieldValueConverter {
             case Array array -> toFields(array.elements(), depth + 1);
             case List<?> list -> toFields(list, depth + 1);
             case Map<?, ?> map -> toTable(map, depth + 1);
-            default -> value.toString();
+            default -> String.valueOf(value);
         };
     }
 

@@ -39,7 +39,7 @@ final class VirtualHostTotals {
     }
 
     void add(ConsumerView consumer) {
-        count("slowConsumers", consumer.slowMillis() > 0 ? 1 : 0);
+        count("slowConsumers", consumer.slowMillis() >= 0 ? 1 : 0);
     }
 
     void add(ConnectionView connection) {

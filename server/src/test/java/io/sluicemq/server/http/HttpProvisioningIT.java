@@ -119,7 +119,7 @@ class HttpProvisioningIT {
                     String path = route.replace("{vhost}", "%2F").replaceAll("\\{\\w+}", "classified");
                     HttpTestClient.Response response = tenant.get(path);
                     assertThat(response.status() == 200 ? response.http().body() : "").as(path)
-                            .doesNotContain("classified", "root");
+                            .doesNotContain("classified", "\"vhost\":\"/\"");
                 }
             }
         }

@@ -29,7 +29,7 @@ record ManagementFields(Map<?, ?> values) {
         return new ManagementFields(values);
     }
 
-    /** Decodes a name in a path, where a plus sign is not a space. */
+    /** Decodes a name. A plus sign is literal even in a query, where the Java client does not escape it. */
     static String decode(String segment) {
         return checkLength(URLDecoder.decode(segment.replace("+", "%2B"), StandardCharsets.UTF_8));
     }

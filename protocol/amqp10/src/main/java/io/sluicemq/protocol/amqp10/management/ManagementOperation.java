@@ -55,7 +55,7 @@ public final class ManagementOperation {
 
     private void dispatch(ManagementRequest request) {
         String[] target = request.target().split("\\?", 2);
-        String query = target.length == 2 ? target[1].replace("+", "%20") : "";
+        String query = target.length == 2 ? target[1] : "";
         String[] path = target[0].split("/", 4);
         String id = "";
         if (path.length > 2) {
