@@ -55,6 +55,8 @@
       jqwik.database = target/jqwik-database
       jqwik.reporting.onlyfailures = true
     </junit.parameters>
+    <!-- Read by Surefire and Failsafe. "test/run extended" runs the tests with this tag. -->
+    <excludedGroups>extended</excludedGroups>
     <!-- Allows -Dtest and -Dit.test together with -am. -->
     <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
     <failsafe.failIfNoSpecifiedTests>false</failsafe.failIfNoSpecifiedTests>

@@ -30,7 +30,7 @@ jobs:
       - name: Build and test with coverage, then run the campaigns
         if: github.event_name == 'schedule'
         run: |
-          .ci/run -Pcoverage,sbom -Dtest.jit=
+          .ci/run -Pcoverage,sbom -Dtest.jit= -DexcludedGroups=
           test/run simulate --seeds 5000
           test/run crash --rounds 50
           test/run fuzz --seconds 300
