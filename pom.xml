@@ -20,6 +20,7 @@
     <module>protocol/amqp091</module>
     <module>protocol/amqp10</module>
     <module>security</module>
+    <module>cluster</module>
     <module>transport</module>
     <module>management</module>
     <module>server</module>
@@ -270,6 +271,11 @@
       <dependency>
         <groupId>io.sluicemq</groupId>
         <artifactId>sluicemq-security</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.sluicemq</groupId>
+        <artifactId>sluicemq-cluster</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

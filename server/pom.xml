@@ -30,6 +30,10 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-cluster</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-protocol-amqp10</artifactId>
     </dependency>
     <dependency>

@@ -56,6 +56,10 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-cluster</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-transport</artifactId>
     </dependency>
     <dependency>

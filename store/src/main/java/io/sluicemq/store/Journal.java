@@ -5,6 +5,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.store.disk.Disk;
+import io.sluicemq.store.disk.DiskRevokedException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -136,6 +137,11 @@ public final class Journal {
 
     public UUID id() {
         return id;
+    }
+
+    /** See {@link Disk#isReplicated}. */
+    public boolean isReplicated() {
+        return disk.isReplicated();
     }
 
     public JournalOptions options() {
@@ -496,7 +502,9 @@ public final class Journal {
         if (before.kind() == JournalState.Kind.FAILED) {
             return;
         }
-        if (cause instanceof IOException) {
+        if (cause instanceof DiskRevokedException) {
+            LOG.debug("Journal stopped: {}", reason);
+        } else if (cause instanceof IOException) {
             LogEvent.JOURNAL_FAILED.log(LOG, FAILED_LINE, reason);
         } else {
             LogEvent.JOURNAL_FAILED.log(LOG, FAILED_LINE, reason, cause);
@@ -511,6 +519,9 @@ public final class Journal {
 
     /** Logs a non-fatal I/O error, rate-limited. */
     void warn(LogEvent event, String detail, IOException cause) {
+        if (cause instanceof DiskRevokedException) {
+            return;
+        }
         long times =
                 logLimiters.computeIfAbsent(event, each -> new LogRateLimiter(WARNING_INTERVAL_NANOS, MAX_WARNINGS))
                         .tryAcquire(workers.nanoTime());

@@ -19,7 +19,6 @@ final class JournalRecovery {
     private static final Set<String> IGNORED = Set.of("lost+found");
     private static final String TEMP_SUFFIX = ".new";
     private static final long PROGRESS_BYTES = 16 << 20;
-    private static final int ZEROS_BYTES = 1 << 20;
 
     private final Disk disk;
     private final JournalReplayVisitor visitor;
@@ -284,10 +283,8 @@ final class JournalRecovery {
      */
     private void truncateTail() throws IOException {
         try (DiskFile file = disk.open(last.fileName())) {
-            ByteBuffer zeros = ByteBuffer.allocate((int) Math.min(ZEROS_BYTES, truncatedBytes));
-            for (long done = 0; done < truncatedBytes; done += zeros.limit()) {
-                zeros.position(0).limit((int) Math.min(zeros.capacity(), truncatedBytes - done));
-                file.write(zeros, end - last.start + done);
+            if (truncatedBytes > 0) {
+                file.allocateZeros(end - last.start, truncatedBytes);
             }
             file.sync();
         }

@@ -1,5 +1,7 @@
 package io.sluicemq.store;
 
+import java.util.concurrent.CompletableFuture;
+
 /** Runs the journal's background workers. Simulations substitute a single thread and a virtual clock. */
 public interface JournalWorkerScheduler {
 
@@ -29,4 +31,9 @@ public interface JournalWorkerScheduler {
 
     /** Monotonic time in nanoseconds. */
     long nanoTime();
+
+    /** Blocks the calling step until the future completes. A simulation runs other work meanwhile. */
+    default void await(CompletableFuture<?> future) {
+        future.join();
+    }
 }

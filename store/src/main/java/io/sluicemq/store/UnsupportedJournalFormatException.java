@@ -7,7 +7,7 @@ public final class UnsupportedJournalFormatException extends IOException {
 
     private static final long serialVersionUID = 1L;
 
-    UnsupportedJournalFormatException(String directory, String detail) {
+    public UnsupportedJournalFormatException(String directory, String detail) {
         super("cannot open the journal in " + directory + ": " + detail);
     }
 }

@@ -38,4 +38,13 @@ public interface Disk {
 
     /** The directory's path, for use in messages. */
     String location();
+
+    default boolean exists(String name) throws IOException {
+        return list().stream().anyMatch(entry -> entry.name().equals(name));
+    }
+
+    /** Whether another node may take over from the durable data, in which case clients must see no other data. */
+    default boolean isReplicated() {
+        return false;
+    }
 }

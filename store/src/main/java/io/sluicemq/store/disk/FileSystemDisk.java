@@ -42,6 +42,11 @@ public final class FileSystemDisk implements Disk {
     }
 
     @Override
+    public boolean exists(String name) {
+        return !Files.notExists(directory.resolve(name));
+    }
+
+    @Override
     public DiskFile create(String name) throws IOException {
         try {
             return new OpenFile(name, FileChannel.open(directory.resolve(name),

@@ -1,0 +1,31 @@
+package io.sluicemq.api.admin;
+
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Cluster operations, available on every node. Changes block until they are complete and run on the leader. They throw
+ * {@link IllegalArgumentException} for an unknown node, {@link IllegalStateException} if they are rejected, and
+ * {@link ClusterUnavailableException} if there is no leader or the outcome is unknown.
+ */
+public interface ClusterAdmin {
+    /** Returns this node's latest view without blocking. */
+    ClusterStatus status();
+
+    /** Creates a cluster of this node, with its existing data, and adds the configured nodes that await joining. */
+    void init();
+
+    /** Copies the data to a running node with an empty data directory and makes it a member. */
+    void add(String node);
+
+    void remove(String node);
+
+    /** Removes a member whose data is lost and adds the node of the same name as a new member. */
+    void replace(String node);
+
+    /** Transfers leadership to the node, or to the most up-to-date follower if it is null. */
+    void transfer(@Nullable String node);
+
+    /** Returns why stopping the node would leave no majority, or empty if it can stop. Queries the members. */
+    Optional<String> stopObjection(String node);
+}

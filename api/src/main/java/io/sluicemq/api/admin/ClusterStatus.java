@@ -1,0 +1,65 @@
+package io.sluicemq.api.admin;
+
+import io.sluicemq.base.HistogramData;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One node's view of its cluster.
+ *
+ * @param clusterId null until the node is a member
+ * @param reason why the node cannot serve clients, naming unreachable members; empty if it can
+ * @param elections leader changes seen since the process started
+ * @param failuresTolerated how many more members may fail; negative without a majority
+ * @param commitWaitMillis on the leader, the age of the oldest uncommitted change
+ * @param waitingFor the members that have not acknowledged that change
+ * @param commitNanos the commit latencies of this node's entries
+ * @param entryBytes the sizes of this node's entries
+ */
+public record ClusterStatus(
+        @Nullable String clusterId,
+        String node,
+        NodeState state,
+        String reason,
+        @Nullable String leader,
+        long term,
+        long commitIndex,
+        long elections,
+        int failuresTolerated,
+        long commitWaitMillis,
+        List<String> waitingFor,
+        List<Member> members,
+        HistogramData commitNanos,
+        HistogramData entryBytes) {
+
+    /** The role or condition of a node. */
+    public enum NodeState {
+        /** Not a member: awaits {@code cluster init}, {@code add} or {@code replace}. */
+        UNJOINED,
+        CATCHING_UP,
+        FOLLOWER,
+        LEADER,
+        /** A member that knows no leader. */
+        NO_QUORUM,
+        /** Does not vote because its storage has failed or belongs to another cluster. */
+        FAILED,
+        /** Reported only for other nodes. */
+        UNREACHABLE
+    }
+
+    /**
+     * A member, or a configured node that is not one.
+     *
+     * @param lagEntries committed entries that the node has not applied
+     * @param usableBytes free disk space, or -1 if unknown
+     * @param version the product version, or empty if unknown
+     */
+    public record Member(
+            String name,
+            String address,
+            boolean voter,
+            NodeState state,
+            long lagEntries,
+            long usableBytes,
+            String version) {}
+}

@@ -1,0 +1,30 @@
+package io.sluicemq.cluster;
+
+import io.sluicemq.store.replica.Epoch;
+import java.io.IOException;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** The server's side of a {@link Cluster}. Methods are called on any thread and must not block unless noted. */
+public interface ClusterListener {
+    /**
+     * This node leads and has applied all earlier entries. The server runs an engine until the epoch ends and must
+     * then close the epoch. The previous epoch has ended, but its engine may still be stopping.
+     */
+    void onPromoted(Epoch epoch);
+
+    /** The leader is now this node or another one; null if none is known. */
+    void onLeaderChanged(@Nullable String leader);
+
+    /** {@link Cluster#documents} may have changed. */
+    void onDocumentsChanged();
+
+    /** Returns the documents with which {@link Cluster#init} creates the cluster. May block. */
+    Map<String, byte[]> initialDocuments() throws IOException;
+
+    /** Serves another node's {@link Cluster#callLeader}. May block. */
+    byte[] onRequest(byte[] request) throws IOException;
+
+    /** The node cannot continue, and the process must stop. */
+    void onFatal(String reason);
+}

@@ -1,0 +1,37 @@
+package io.sluicemq.cluster;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import javax.net.ssl.X509ExtendedKeyManager;
+import javax.net.ssl.X509ExtendedTrustManager;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The settings of one node.
+ *
+ * @param data the data directory, which the caller has locked
+ * @param nodes addresses by node name, including this node; membership is stored in the consensus log
+ * @param tls null for plain TCP
+ * @param electionTimeout a follower starts an election after between half of this and all of it
+ * @param catchUpLogBytes how much of the consensus log is kept for lagging followers
+ * @param catchUpBytesPerSecond the limit for copying files to a follower; 0 for none
+ * @param version the product version
+ */
+public record ClusterOptions(
+        Path data,
+        String node,
+        String bindHost,
+        Map<String, NodeAddress> nodes,
+        @Nullable MutualTls tls,
+        Duration electionTimeout,
+        long catchUpLogBytes,
+        long catchUpBytesPerSecond,
+        String version) {
+
+    /** A node's ports for consensus, for requests and file transfer, and for forwarded clients. */
+    public record NodeAddress(String host, int port, int transferPort, int forwardPort) {}
+
+    /** This node's certificate and the cluster's certificate authority. */
+    public record MutualTls(X509ExtendedKeyManager keys, X509ExtendedTrustManager trust) {}
+}

@@ -1,0 +1,22 @@
+package io.sluicemq.store.replica;
+
+import java.util.function.Consumer;
+
+/** The leader's access to the replicated log, whose committed entries reach {@link Replica#apply} on every node. */
+public interface ConsensusLog {
+    /**
+     * Appends an entry. Calls are serialized, never come from an event loop, and may block.
+     *
+     * @param entry at most {@link Replica#MAX_ENTRY_BYTES}; not modified afterwards
+     * @param onFailure called on any thread if the entry was rejected or its outcome is unknown
+     */
+    void propose(byte[] entry, Consumer<Throwable> onFailure);
+
+    /** The least disk space that the journal may use on any reachable member. Must not block. */
+    long usableBytes();
+
+    /** A longer write is split into several entries. */
+    default int maxWriteBytes() {
+        return 1000 << 10;
+    }
+}

@@ -1,0 +1,113 @@
+package io.sluicemq.store.replica;
+
+import io.sluicemq.store.disk.Disk;
+import io.sluicemq.store.disk.DiskFile;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Copies what a replica lacks from snapshots, resuming after failures. It only adds temporary files and committed bytes
+ * after the immutable prefixes, so the replica's own marker stays valid throughout.
+ */
+final class SnapshotDownload {
+    private final ReplicaDirectory directory;
+    private final Disk disk;
+    private final Map<Long, ReplicaFile> existing = new HashMap<>();
+    /** By file ID, the immutable bytes present so far. */
+    private final Map<Long, Long> progress = new HashMap<>();
+    /** Guarded by the directory, as is the next field. */
+    private final Set<String> created = new HashSet<>();
+
+    private boolean cancelled;
+
+    /** The directory must match its stored marker. */
+    SnapshotDownload(ReplicaDirectory directory) {
+        this.directory = directory;
+        this.disk = directory.disk;
+        directory.files().forEach(file -> existing.put(file.id, file));
+    }
+
+    /** Returns the marker's files, verified and synced. */
+    List<ReplicaFile> fetch(ReplicaMarker marker, SnapshotSource source) throws IOException {
+        deleteExcept(marker.files());
+        List<ReplicaFile> files = new ArrayList<>();
+        for (ReplicaMarker.FileState wanted : marker.files()) {
+            ReplicaFile local = existing.get(wanted.id());
+            boolean current = local != null && local.state().equals(wanted) && wanted.written() == wanted.immutable();
+            files.add(current ? local : fetch(wanted, local, source));
+        }
+        disk.syncDirectory();
+        return files;
+    }
+
+    private ReplicaFile fetch(ReplicaMarker.FileState wanted, ReplicaFile local, SnapshotSource source)
+            throws IOException {
+        String name = local == null ? wanted.pendingName() : local.storedName;
+        long at = progress.getOrDefault(wanted.id(), local == null ? 0 : local.state().immutable());
+        try (DiskFile file = open(name, wanted.id(), local == null)) {
+            at = Math.min(at, file.sizeBytes());
+            while (at < wanted.written()) {
+                int length = (int) Math.min(LocalSnapshot.MAX_READ_BYTES, wanted.written() - at);
+                byte[] bytes = source.read(wanted.id(), at, length);
+                synchronized (directory) {
+                    requireActive();
+                    file.write(ByteBuffer.wrap(bytes), at);
+                }
+                at += length;
+                progress.put(wanted.id(), Math.min(at, wanted.immutable()));
+            }
+            synchronized (directory) {
+                requireActive();
+                ReplicaFile.extend(file, wanted.size());
+            }
+            file.sync();
+            return ReplicaFile.load(disk, wanted, name);
+        } catch (CorruptReplicaException e) {
+            progress.remove(wanted.id());
+            throw new IOException("the copy of " + wanted.name() + " does not match its checksum", e);
+        }
+    }
+
+    private DiskFile open(String name, long id, boolean isNew) throws IOException {
+        synchronized (directory) {
+            requireActive();
+            if (!isNew || created.contains(name)) {
+                return disk.open(name);
+            }
+            DiskFile file = disk.create(name);
+            created.add(name);
+            progress.remove(id);
+            return file;
+        }
+    }
+
+    /** The caller holds the directory's monitor. */
+    void requireActive() throws IOException {
+        if (cancelled) {
+            throw new IOException("the snapshot download was cancelled because the replica advanced or closed");
+        }
+    }
+
+    /** Call before applying an entry, which could overwrite copied bytes. The caller holds the directory's monitor. */
+    void cancel() throws IOException {
+        cancelled = true;
+        deleteExcept(List.of());
+    }
+
+    private void deleteExcept(List<ReplicaMarker.FileState> kept) throws IOException {
+        synchronized (directory) {
+            Set<String> obsolete = new HashSet<>(created);
+            kept.forEach(file -> obsolete.remove(file.pendingName()));
+            for (String name : obsolete) {
+                disk.delete(name);
+                created.remove(name);
+            }
+        }
+    }
+}
