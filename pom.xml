@@ -17,6 +17,7 @@
     <module>store</module>
     <module>selector</module>
     <module>broker</module>
+    <module>protocol/common</module>
     <module>protocol/amqp091</module>
     <module>protocol/amqp10</module>
     <module>security</module>
@@ -261,6 +262,11 @@
       <dependency>
         <groupId>io.sluicemq</groupId>
         <artifactId>sluicemq-protocol-amqp091</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.sluicemq</groupId>
+        <artifactId>sluicemq-protocol-common</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -16,6 +16,10 @@
       <artifactId>sluicemq-api</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-protocol-common</artifactId>
+    </dependency>
+    <dependency>
       <groupId>org.apache.qpid</groupId>
       <artifactId>protonj2</artifactId>
     </dependency>

@@ -50,6 +50,9 @@ public interface AddressOperations {
      */
     void createTemporaryTopic(String id, Callback<String> callback);
 
+    /** Returns the name that {@link #createTemporaryTopic} gives to the topic with this ID. */
+    String temporaryTopicName(String id);
+
     /** Deletes a temporary queue or topic of this session. Succeeds if it no longer exists. */
     void deleteTemporary(String name, Callback<@Nullable Void> callback);
 

@@ -123,8 +123,9 @@ final class BrokerRuntime {
     private void open(ServerConfig config) {
         openStorage(config);
         loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay());
+        ProtocolFactory factory = new ProtocolFactory(config, () -> links.engine());
         BrokerConfig brokerConfig = new BrokerConfig(config.virtualHosts(), config.limits().messageMemory())
-                .withFormats(ProtocolFactory.formats())
+                .withFormats(factory.formats())
                 .withMaxTransactionBytes(maxTransactionBytes(config))
                 .withTransactionTimeoutMillis(config.limits().transactionTimeout().toMillis())
                 .withAddressSettings(config.addressSettings())
@@ -143,9 +144,9 @@ final class BrokerRuntime {
         reloader = new ConfigReloader(this, started);
         FailureCountingAuthenticator authenticator = new FailureCountingAuthenticator(users.authenticator());
         BrokerAdmin operations = engine.operations(ProtocolFactory::toMessage);
-        links = new LinkRuntime(engine, operations, authenticator, loops, config);
+        links = new LinkRuntime(engine, operations, authenticator, loops, factory);
         links.apply(started.links()); // the queues of static bridges must exist before clients publish
-        List<Protocol> protocols = ProtocolFactory.of(engine, authenticator, config, links.engine().protocol());
+        List<Protocol> protocols = factory.create(engine, authenticator);
         for (ListenerConfig listener : config.listeners()) {
             listeners.put(listener.name(), openListener(listener, protocols, config.limits()));
         }

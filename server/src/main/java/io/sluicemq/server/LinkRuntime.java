@@ -4,10 +4,10 @@ import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.protocol.amqp10.bridge.Amqp10Provider;
 import io.sluicemq.protocol.amqp10.bridge.BrokerLinkEngine;
 import io.sluicemq.protocol.amqp10.bridge.LinkEnvironment;
 import io.sluicemq.security.SaslClients;
-import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.transport.NettyLoopGroup;
 import io.sluicemq.transport.TcpConnector;
 import java.time.Duration;
@@ -23,11 +23,11 @@ final class LinkRuntime {
 
     LinkRuntime(
             BrokerEngine broker, BrokerAdmin admin, Authenticator authenticator, NettyLoopGroup loops,
-            ServerConfig config) {
-        connector = new TcpConnector(loops, config.limits().handshakeTimeout());
+            ProtocolFactory protocols) {
+        connector = new TcpConnector(loops, protocols.settings().handshakeTimeout());
         engine = new BrokerLinkEngine(new LinkEnvironment(
-                broker, admin, authenticator, ProtocolFactory.amqp10(config), loops.all(), connector, sasl,
-                ProtocolFactory.formats(), System.nanoTime()));
+                broker, admin, authenticator, Amqp10Provider.options(protocols.settings()), loops.all(), connector, sasl,
+                protocols.formats(), System.nanoTime()));
     }
 
     BrokerLinkEngine engine() {

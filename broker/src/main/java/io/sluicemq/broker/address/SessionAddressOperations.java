@@ -28,19 +28,6 @@ public final class SessionAddressOperations implements AddressOperations {
 
     private static final String SEPARATOR = "::";
 
-    private record Continuation<T>(Consumer<T> then, Consumer<BrokerError> otherwise) implements Callback<T> {
-
-        @Override
-        public void onSuccess(T result) {
-            then.accept(result);
-        }
-
-        @Override
-        public void onFailure(BrokerError error) {
-            otherwise.accept(error);
-        }
-    }
-
     private final TopologyOperations session;
     private final VirtualHost host;
     private final Set<String> temporaryTopics = new HashSet<>(0);
@@ -81,16 +68,21 @@ public final class SessionAddressOperations implements AddressOperations {
     public void createTemporaryQueue(Callback<String> callback) {
         session.declareQueue(
                 new QueueSpec("", false, true, false, WITH_PRIORITIES),
-                new Continuation<>(status -> callback.onSuccess(status.name()), callback::onFailure));
+                Callback.of(status -> callback.onSuccess(status.name()), callback::onFailure));
+    }
+
+    @Override
+    public String temporaryTopicName(String id) {
+        return TopologyOperations.TEMPORARY_TOPIC_PREFIX + id + host.replyRoutes().ownSuffix();
     }
 
     @Override
     public void createTemporaryTopic(String id, Callback<String> callback) {
-        String name = TopologyOperations.TEMPORARY_TOPIC_PREFIX + id + host.replyRoutes().ownSuffix();
+        String name = temporaryTopicName(id);
         temporaryTopics.add(name); // first, because the session may close before the response
         session.declareExchange(
                 new TopologyOperations.ExchangeSpec(name, "fanout", false, false, false, Map.of()),
-                new Continuation<>(declared -> callback.onSuccess(name), error -> {
+                Callback.of(declared -> callback.onSuccess(name), error -> {
                     temporaryTopics.remove(name);
                     callback.onFailure(error);
                 }));
@@ -106,9 +98,9 @@ public final class SessionAddressOperations implements AddressOperations {
             }
         };
         if (temporaryTopics.remove(name)) {
-            session.deleteExchange(name, false, new Continuation<>(callback::onSuccess, failed));
+            session.deleteExchange(name, false, Callback.of(callback::onSuccess, failed));
         } else {
-            session.deleteQueue(name, false, false, new Continuation<>(count -> callback.onSuccess(null), failed));
+            session.deleteQueue(name, false, false, Callback.of(count -> callback.onSuccess(null), failed));
         }
     }
 
@@ -129,7 +121,7 @@ public final class SessionAddressOperations implements AddressOperations {
         }
         Map<String, Object> arguments = new HashMap<>(given);
         arguments.put(QueueSpec.AUTO_CREATED, true);
-        session.declareQueue(new QueueSpec(name, true, false, false, arguments), new Continuation<>(
+        session.declareQueue(new QueueSpec(name, true, false, false, arguments), Callback.of(
                 status -> callback.onSuccess(null),
                 error -> {
                     // Another client created the queue first, with different settings.
@@ -148,12 +140,12 @@ public final class SessionAddressOperations implements AddressOperations {
         if (found == null && autoCreate) {
             // The client chose the name, so creation is a separate step that needs the configure permission.
             autoCreate(queue, new SubscriptionInfo(topic, null, null, null, false).arguments(),
-                    new Continuation<>(created -> findTopicQueue(topic, queue, false, callback), callback::onFailure));
+                    Callback.of(created -> findTopicQueue(topic, queue, false, callback), callback::onFailure));
         } else if (found != null && host.table().hasBinding(route.exchange(), queue, route.routingKey())) {
             callback.onSuccess(null);
         } else if (found != null && topic.equals(SubscriptionInfo.of(found.queue().spec().arguments()).topic())) {
             session.declareBoundQueue(found.queue().spec(), route.exchange(), route.bindingKey(),
-                    new Continuation<>(status -> callback.onSuccess(null), callback::onFailure));
+                    Callback.of(status -> callback.onSuccess(null), callback::onFailure));
         } else {
             callback.onFailure(host.noQueue(topic + "::" + queue));
         }
@@ -163,7 +155,7 @@ public final class SessionAddressOperations implements AddressOperations {
     public void openSubscription(QueueSpec queue, String exchange, String bindingKey, Callback<QueueSpec> callback) {
         Consumer<QueueSpec> declare = spec -> session.declareBoundQueue(
                 spec, exchange, bindingKey,
-                new Continuation<>(status -> callback.onSuccess(spec), callback::onFailure));
+                Callback.of(status -> callback.onSuccess(spec), callback::onFailure));
         QueueProxy found = host.table().queue(queue.name());
         if (found == null) {
             declare.accept(queue);
@@ -181,7 +173,7 @@ public final class SessionAddressOperations implements AddressOperations {
             // The queue may be about to be deleted, and the topic may now map to a different exchange.
             declare.accept(found.queue().spec());
         } else {
-            session.deleteQueue(queue.name(), true, false, new Continuation<>(count -> declare.accept(queue), error -> {
+            session.deleteQueue(queue.name(), true, false, Callback.of(count -> declare.accept(queue), error -> {
                 if (error instanceof BrokerError.NotFound) {
                     declare.accept(queue);
                 } else {

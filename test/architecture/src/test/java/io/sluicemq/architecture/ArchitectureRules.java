@@ -71,8 +71,11 @@ final class ArchitectureRules {
         return slices().matching(root + ".(**)").should().beFreeOfCycles().allowEmptyShould(true);
     }
 
+    /** The parts may depend only on the part named {@code common}. */
     static ArchRule noDependenciesBetweenPartsOf(String root) {
-        return slices().matching(root + ".(*)..").should().notDependOnEachOther().allowEmptyShould(true);
+        return slices().matching(root + ".(*)..").should().notDependOnEachOther()
+                .ignoreDependency(DescribedPredicate.alwaysTrue(), resideInAPackage(root + ".common.."))
+                .allowEmptyShould(true);
     }
 
     /** Only one package may use {@code io.netty.channel}. */

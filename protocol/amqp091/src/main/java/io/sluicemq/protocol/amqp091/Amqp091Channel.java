@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.BlockedReason;
+import io.netty.buffer.Unpooled;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.ConnectionDetails;
@@ -14,7 +14,10 @@ import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import io.sluicemq.protocol.amqp091.codec.ProtocolFault;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
-import java.util.ArrayDeque;
+import io.sluicemq.protocol.common.connection.CommandQueue;
+import io.sluicemq.protocol.common.connection.ConnectionReport;
+import io.sluicemq.protocol.common.connection.ProtocolChannel;
+import io.sluicemq.protocol.common.consumer.SessionTransaction;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -22,15 +25,10 @@ import java.util.function.Predicate;
 /**
  * One AMQP 0-9-1 channel. Dispatches frames to its handlers in order, one broker request at a time.
  *
- * <p>While a request is pending or publishers are blocked, later frames are parked, so a pipelining client sees the
- * same results as a synchronous one. Only acknowledgements may overtake blocked publishes, because a resource alarm
- * must never stop consumers.
- *
- * <p>Invariant: frames are parked only while the channel is waiting. After {@link Phase#OPEN} the only broker requests
- * are for cleanup, and {@link Amqp091Connection#channelReleased} is called once when they have completed.
+ * <p>Invariant: after {@link Phase#OPEN} the only broker requests are for cleanup.
  */
 @LoopOwned
-final class Amqp091Channel {
+final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<ParkedFrame> {
 
     private enum Phase {
         OPEN,
@@ -47,11 +45,9 @@ final class Amqp091Channel {
     private final ChannelPublishHandler publishHandler;
     private final ChannelConsumeHandler consumeHandler;
     private final ChannelTopologyHandler topology;
-    private final ArrayDeque<ParkedFrame> parked = new ArrayDeque<>(0);
+    private final CommandQueue<ParkedFrame> commands;
     private Phase phase = Phase.OPEN;
-    private ChannelTransaction transaction;
-    private int pendingRequests;
-    private boolean draining;
+    private SessionTransaction<ChannelConsumer> transaction;
     private boolean peerClosedToo;
     /** Whether close-ok waits until parked publishes are stored and confirmed. Counts as one pending request. */
     private boolean closeDeferred;
@@ -59,6 +55,7 @@ final class Amqp091Channel {
     Amqp091Channel(Amqp091Connection connection, int number) {
         this.connection = connection;
         this.number = number;
+        this.commands = new CommandQueue<>(connection, this);
         this.publishHandler = new ChannelPublishHandler(this, connection);
         this.consumeHandler = new ChannelConsumeHandler(this, connection);
         this.topology = new ChannelTopologyHandler(this, connection);
@@ -68,13 +65,14 @@ final class Amqp091Channel {
         return number;
     }
 
-    boolean isOpen() {
+    @Override
+    public boolean isOpen() {
         return phase == Phase.OPEN;
     }
 
-    ConnectionDetails.Channel details() {
+    @Override
+    public ConnectionDetails.Channel details() {
         Producer producer = publishHandler.producer();
-        BlockedReason reason = producer.blockedReason();
         return new ConnectionDetails.Channel(
                 number,
                 consumeHandler.consumerCount(),
@@ -85,7 +83,7 @@ final class Amqp091Channel {
                 transaction != null,
                 producer.parkedMessages(),
                 producer.parkedBytes(),
-                reason == null ? "" : "capacity in '" + reason.address() + "' (" + reason.limit() + ")",
+                ConnectionReport.blockedOn(producer),
                 List.of(),
                 publishHandler.targets());
     }
@@ -96,7 +94,7 @@ final class Amqp091Channel {
     }
 
     /** Returns the current transaction, or null if the channel is not transactional. */
-    ChannelTransaction transaction() {
+    SessionTransaction<ChannelConsumer> transaction() {
         return transaction;
     }
 
@@ -107,7 +105,7 @@ final class Amqp091Channel {
 
     /** Whether all frames received so far have been processed. */
     boolean isIdle() {
-        return phase != Phase.OPEN || pendingRequests == 0 && parked.isEmpty();
+        return phase != Phase.OPEN || !commands.mustWait();
     }
 
     /**
@@ -127,13 +125,14 @@ final class Amqp091Channel {
     }
 
     /** Whether the channel has consumers or unacknowledged deliveries. */
-    boolean consumes() {
+    @Override
+    public boolean consumes() {
         return phase == Phase.OPEN && !consumeHandler.isIdle();
     }
 
     /** Whether pausing reads would delay only publishes on this channel. */
     boolean onlyPublishes() {
-        return phase == Phase.OPEN && pendingRequests == 0 && transaction == null && consumeHandler.isIdle();
+        return phase == Phase.OPEN && !commands.hasPendingRequests() && transaction == null && consumeHandler.isIdle();
     }
 
     // ---- incoming frames
@@ -141,8 +140,8 @@ final class Amqp091Channel {
     void onMethod(ChannelMethod method) {
         switch (phase) {
             case OPEN -> {
-                if (mustWait()) {
-                    park(new ParkedFrame.Method(method, connection.payloadBytes()));
+                if (commands.mustWait()) {
+                    commands.park(new ParkedFrame.Method(method, connection.payloadBytes()));
                 } else {
                     process(method);
                 }
@@ -166,8 +165,8 @@ final class Amqp091Channel {
         if (phase != Phase.OPEN) {
             return;
         }
-        if (mustWait() || isBlockedByAlarm(exchange, routingKey)) {
-            park(new ParkedFrame.Publish(exchange, routingKey, mandatory, immediate));
+        if (commands.mustWait() || isBlockedByAlarm(exchange, routingKey)) {
+            commands.park(new ParkedFrame.Publish(exchange, routingKey, mandatory, immediate));
         } else {
             processPublish(exchange, routingKey, mandatory, immediate);
         }
@@ -177,9 +176,9 @@ final class Amqp091Channel {
         if (phase != Phase.OPEN) {
             return;
         }
-        if (mustWait()) {
-            park(new ParkedFrame.Header(bodySize, properties));
-            connection.onHeaderParked(bodySize);
+        if (commands.mustWait()) {
+            commands.park(new ParkedFrame.Header(bodySize, properties));
+            connection.inbound().onHeaderParked(bodySize);
         } else {
             publishHandler.onHeader(bodySize, properties);
         }
@@ -189,10 +188,10 @@ final class Amqp091Channel {
         if (phase != Phase.OPEN) {
             return;
         }
-        if (mustWait()) {
+        if (commands.mustWait()) {
             byte[] bytes = new byte[length];
             in.getBytes(index, bytes);
-            park(new ParkedFrame.Body(bytes));
+            commands.park(new ParkedFrame.Body(bytes));
         } else {
             publishHandler.onBody(in, index, length);
         }
@@ -202,9 +201,8 @@ final class Amqp091Channel {
         if (phase != Phase.OPEN) {
             return;
         }
-        boolean overtakes = pendingRequests == 0 && transaction == null && connection.blocksPublishes();
-        if (mustWait() && !overtakes) {
-            park(new ParkedFrame.Settle(kind, deliveryTag, multiple, requeue));
+        if (transaction == null ? !commands.mayAcknowledgeNow() : commands.mustWait()) {
+            commands.park(new ParkedFrame.Settle(kind, deliveryTag, multiple, requeue));
         } else {
             processSettle(kind, deliveryTag, multiple, requeue);
         }
@@ -212,46 +210,33 @@ final class Amqp091Channel {
 
     // ---- parking
 
-    private boolean mustWait() {
-        return pendingRequests > 0 || !parked.isEmpty();
-    }
-
     private boolean isBlockedByAlarm(ShortString exchange, ShortString routingKey) {
-        connection.session().checkResourceAlarm(exchange.value(), routingKey.value());
-        return connection.blocksPublishes();
+        return connection.inbound().isBlockedByAlarm(exchange.value(), routingKey.value());
     }
 
-    private void park(ParkedFrame frame) {
-        parked.add(frame);
-        connection.onFrameParked(frame.sizeBytes());
+    @Override
+    public boolean isBlocked(ParkedFrame frame) {
+        return frame instanceof ParkedFrame.Publish publish && isBlockedByAlarm(publish.exchange(), publish.routingKey());
     }
 
-    /** Processes parked frames until the channel has to wait again. */
-    void drain() {
-        if (draining) {
-            return;
-        }
-        draining = true;
-        while (phase == Phase.OPEN && pendingRequests == 0 && !parked.isEmpty() && !connection.defersParkedFrames()) {
-            if (parked.peek() instanceof ParkedFrame.Publish next
-                    && isBlockedByAlarm(next.exchange(), next.routingKey())) {
-                break;
-            }
-            ParkedFrame frame = parked.poll();
-            connection.onFrameUnparked(frame.sizeBytes());
-            process(frame);
-        }
-        draining = false;
-        connection.onChannelDrained();
+    @Override
+    public int sizeBytes(ParkedFrame frame) {
+        return frame.sizeBytes();
     }
 
-    private void process(ParkedFrame frame) {
+    @Override
+    public void resume() {
+        commands.drain();
+    }
+
+    @Override
+    public void process(ParkedFrame frame) {
         switch (frame) {
             case ParkedFrame.Method f -> process(f.method());
             case ParkedFrame.Publish f ->
                 processPublish(f.exchange(), f.routingKey(), f.mandatory(), f.immediate());
             case ParkedFrame.Header f -> publishHandler.onHeader(f.bodySize(), f.properties());
-            case ParkedFrame.Body f -> publishHandler.onBody(f.bytes());
+            case ParkedFrame.Body f -> publishHandler.onBody(Unpooled.wrappedBuffer(f.bytes()), 0, f.bytes().length);
             case ParkedFrame.Settle f ->
                 processSettle(f.kind(), f.deliveryTag(), f.multiple(), f.requeue());
         }
@@ -341,7 +326,7 @@ final class Amqp091Channel {
             return;
         }
         if (transaction == null) {
-            transaction = new ChannelTransaction(
+            transaction = new SessionTransaction<>(
                     connection.session(), reason -> fail(ReplyCode.PRECONDITION_FAILED, 0, reason));
         }
         FrameEncoder.txSelectOk(connection.out(), number);
@@ -400,7 +385,7 @@ final class Amqp091Channel {
             this.channel = channel;
             this.method = method;
             this.done = done;
-            channel.pendingRequests++;
+            channel.commands.beginRequest();
         }
 
         /** Sets the handler for a result that arrives after the channel has closed. */
@@ -424,7 +409,7 @@ final class Amqp091Channel {
         @Override
         public void onSuccess(T result) {
             (channel.isOpen() ? done : lateHandler).accept(result);
-            channel.endRequest();
+            channel.commands.endRequest();
         }
 
         @Override
@@ -434,27 +419,12 @@ final class Amqp091Channel {
             } else if (!failureHandler.test(error)) {
                 channel.failRequest(error, method);
             }
-            channel.endRequest();
+            channel.commands.endRequest();
         }
     }
 
-    /** Parks later frames until {@link #endRequest} is called. */
-    void beginRequest() {
-        pendingRequests++;
-    }
-
-    /** Abandons a pending request while the channel is being released. */
-    void cancelRequest() {
-        pendingRequests--;
-    }
-
-    void endRequest() {
-        pendingRequests--;
-        if (phase == Phase.OPEN) {
-            drain();
-        } else {
-            finishReleaseIfDone();
-        }
+    CommandQueue<ParkedFrame> commands() {
+        return commands;
     }
 
     // ---- closing
@@ -509,7 +479,7 @@ final class Amqp091Channel {
         phase = Phase.CLOSING;
         if (publishHandler.hasParked()) {
             closeDeferred = true;
-            pendingRequests++;
+            commands.beginRequest();
         }
         release();
     }
@@ -539,17 +509,12 @@ final class Amqp091Channel {
     private void stopWaitingForParked() {
         if (closeDeferred) {
             closeDeferred = false;
-            pendingRequests--;
-            finishReleaseIfDone();
+            commands.endRequest();
         }
     }
 
-    /**
-     * Stops the channel without sending a frame, because its connection is closing.
-     *
-     * @return whether the caller must call {@link #release} after stopping all channels
-     */
-    boolean stop() {
+    @Override
+    public boolean stop() {
         if (phase == Phase.OPEN) {
             phase = Phase.CLOSED;
             return true;
@@ -562,28 +527,21 @@ final class Amqp091Channel {
         return false;
     }
 
-    /** Releases parked frames, incomplete content, consumers and unacknowledged deliveries. */
-    void release() {
-        pendingRequests++;
-        for (ParkedFrame frame : parked) {
-            connection.onFrameUnparked(frame.sizeBytes());
-        }
-        parked.clear();
-        publishHandler.release();
-        consumeHandler.release(transaction);
-        pendingRequests--;
-        finishReleaseIfDone();
+    @Override
+    public void release() {
+        commands.release(() -> {
+            publishHandler.release();
+            consumeHandler.release(transaction);
+        });
     }
 
-    private void finishReleaseIfDone() {
-        if (pendingRequests > 0) {
-            return;
-        }
+    @Override
+    public void onReleased() {
         if (phase == Phase.CLOSING) {
             connection.channelClosed(this);
             phase = Phase.CLOSED;
         }
-        connection.channelReleased();
+        connection.onChannelReleased();
     }
 
     private void onCloseOk() {

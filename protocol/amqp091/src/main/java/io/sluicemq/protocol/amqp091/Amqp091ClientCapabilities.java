@@ -1,9 +1,5 @@
 package io.sluicemq.protocol.amqp091;
 
-import java.util.Collection;
-import java.util.Comparator;
-import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
 
@@ -21,33 +17,6 @@ record Amqp091ClientCapabilities(
 
     /** Used until connection.start-ok has been received. */
     static final Amqp091ClientCapabilities UNKNOWN = new Amqp091ClientCapabilities("", "", Map.of(), false, false);
-
-    private static final long MAX_RETAINED_BYTES = 8192;
-    private static final long VALUE_BYTES = 64;
-
-    /** Omits the largest properties beyond 8 KiB of heap, because they are held before the client has logged in. */
-    static Map<String, Object> truncate(Map<String, Object> properties) {
-        Map<String, Long> sizes = new HashMap<>();
-        properties.forEach((name, value) -> sizes.put(name, heapBytes(name) + heapBytes(value)));
-        Map<String, Object> kept = new LinkedHashMap<>(properties);
-        long total = 0;
-        for (String name : properties.keySet().stream().sorted(Comparator.comparing(sizes::get)).toList()) {
-            total += sizes.get(name);
-            if (total > MAX_RETAINED_BYTES) {
-                kept.remove(name);
-            }
-        }
-        return new LinkedHashMap<>(kept); // a copy has no oversized table
-    }
-
-    private static long heapBytes(Object value) {
-        return VALUE_BYTES + switch (value) {
-            case CharSequence text -> text.length();
-            case Collection<?> items -> items.stream().mapToLong(Amqp091ClientCapabilities::heapBytes).sum();
-            case Map<?, ?> map -> heapBytes(map.keySet()) + heapBytes(map.values());
-            case null, default -> 0L;
-        };
-    }
 
     static Amqp091ClientCapabilities of(Map<String, Object> properties) {
         String product = text(properties, "product");

@@ -1,17 +1,11 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.Callback;
-import io.sluicemq.api.SaslExchange;
-import io.sluicemq.api.SaslStep;
 import io.sluicemq.api.TransportConnection;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.amqp091.ReadPauseTracker.Reason;
 import io.sluicemq.protocol.amqp091.codec.ConnectionMethod;
 import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import io.sluicemq.protocol.amqp091.codec.FrameFormat;
@@ -19,9 +13,8 @@ import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.ProtocolFault;
 import io.sluicemq.protocol.amqp091.codec.ProtocolHeader;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
+import io.sluicemq.protocol.common.connection.LoginSequence;
 import java.util.Locale;
-import java.util.Map;
-import java.util.function.Consumer;
 
 /**
  * The connection handshake (spec §2.2.4): protocol header, authentication, tuning and opening the virtual host. Reading
@@ -37,51 +30,28 @@ final class Amqp091Handshake {
         SECURING,
         TUNING,
         OPENING,
-        CONNECTING,
-        DONE
+        CONNECTING
     }
 
     private final Amqp091Connection connection;
-    private final TransportConnection transport;
-    private final Broker broker;
-    private final Authenticator authenticator;
+    private final LoginSequence login;
     private final Amqp091Options options;
-    private final ReadPauseTracker pauses;
     private Step step = Step.HEADER;
-    private Map<String, Object> clientProperties = Map.of();
     private Amqp091ClientCapabilities peer = Amqp091ClientCapabilities.UNKNOWN;
-    private UserPrincipal user;
-    private String mechanism;
-    private SaslExchange exchange;
-    /** The authenticated user while the response to the final SASL challenge is outstanding; otherwise null. */
-    private UserPrincipal pendingUser;
 
-    Amqp091Handshake(
-            Amqp091Connection connection,
-            TransportConnection transport,
-            Broker broker,
-            Authenticator authenticator,
-            Amqp091Options options,
-            ReadPauseTracker pauses) {
+    Amqp091Handshake(Amqp091Connection connection, LoginSequence login, Amqp091Options options) {
         this.connection = connection;
-        this.transport = transport;
-        this.broker = broker;
-        this.authenticator = authenticator;
+        this.login = login;
         this.options = options;
-        this.pauses = pauses;
     }
 
     Amqp091ClientCapabilities peer() {
         return peer;
     }
 
-    Map<String, Object> clientProperties() {
-        return clientProperties;
-    }
-
     /** Returns the authenticated user, or null before authentication. */
     UserPrincipal user() {
-        return user;
+        return login.isAuthenticated() ? login.user() : null;
     }
 
     String stepName() {
@@ -90,11 +60,6 @@ final class Amqp091Handshake {
 
     boolean awaitsHeader() {
         return step == Step.HEADER;
-    }
-
-    /** Ignores the results of pending requests, because the connection is closing. */
-    void stop() {
-        step = Step.DONE;
     }
 
     // ---- client frames
@@ -109,7 +74,7 @@ final class Amqp091Handshake {
                 FrameEncoder.connectionStart(
                         connection.out(),
                         ServerProperties.of(options.version()),
-                        String.join(" ", authenticator.mechanisms(transport.peer())),
+                        String.join(" ", login.mechanisms()),
                         "en_US");
             }
             case OTHER_VERSION, NOT_AMQP -> {
@@ -131,58 +96,43 @@ final class Amqp091Handshake {
     }
 
     private void startOk(ConnectionMethod.StartOk method) {
-        clientProperties = Amqp091ClientCapabilities.truncate(method.clientProperties());
-        peer = Amqp091ClientCapabilities.of(clientProperties);
-        mechanism = method.mechanism();
-        exchange = authenticator.begin(mechanism, transport.peer(), transport.loop());
-        evaluateResponse(method.response(), method.id());
+        peer = Amqp091ClientCapabilities.of(connection.report().setClientProperties(method.clientProperties()));
+        step = Step.AUTHENTICATING;
+        login.begin(method.mechanism(), method.response(), new SaslListener(method.mechanism()));
     }
 
     private void secureOk(ConnectionMethod.SecureOk method) {
-        if (pendingUser != null) {
-            // The outcome does not depend on the response to the final challenge (RFC 4422 §3.6).
-            authenticated(pendingUser);
-        } else {
-            evaluateResponse(method.response(), method.id());
-        }
-    }
-
-    private void evaluateResponse(byte[] response, int method) {
         step = Step.AUTHENTICATING;
-        pauses.add(Reason.HANDSHAKE);
-        exchange.respond(
-                response,
-                callback(
-                        Step.AUTHENTICATING,
-                        this::onSaslStep,
-                        late -> {},
-                        error -> connection.loginRefused(mechanism, method, error)));
+        login.respond(method.response());
     }
 
-    private void onSaslStep(SaslStep next) {
-        switch (next) {
-            case SaslStep.Challenge challenge -> challenge(challenge.data());
-            case SaslStep.Success success when success.additionalData() == null -> authenticated(success.user());
-            case SaslStep.Success success -> {
-                pendingUser = success.user();
-                challenge(success.additionalData());
-            }
+    private final class SaslListener implements LoginSequence.Listener {
+
+        private final String mechanism;
+        private int method = MethodId.CONNECTION_START_OK;
+
+        SaslListener(String mechanism) {
+            this.mechanism = mechanism;
         }
-    }
 
-    private void challenge(byte[] data) {
-        step = Step.SECURING;
-        FrameEncoder.connectionSecure(connection.out(), data);
-    }
+        @Override
+        public void onChallenge(byte[] challenge) {
+            step = Step.SECURING;
+            method = MethodId.CONNECTION_SECURE_OK;
+            FrameEncoder.connectionSecure(connection.out(), challenge);
+        }
 
-    private void authenticated(UserPrincipal principal) {
-        user = principal;
-        exchange = null;
-        pendingUser = null;
-        step = Step.TUNING;
-        transport.authenticated();
-        FrameEncoder.connectionTune(
-                connection.out(), options.channelMax(), options.frameMax(), options.heartbeatSeconds());
+        @Override
+        public void onAuthenticated(byte[] additionalData) {
+            step = Step.TUNING;
+            FrameEncoder.connectionTune(
+                    connection.out(), options.channelMax(), options.frameMax(), options.heartbeatSeconds());
+        }
+
+        @Override
+        public void onRefused(BrokerError error) {
+            connection.loginRefused(mechanism, method, error);
+        }
     }
 
     private void tuneOk(ConnectionMethod.TuneOk method) {
@@ -204,22 +154,12 @@ final class Amqp091Handshake {
 
     private void open(ConnectionMethod.Open method) {
         step = Step.CONNECTING;
-        pauses.add(Reason.HANDSHAKE);
+        TransportConnection transport = connection.transport();
         String name =
                 peer.connectionName().isEmpty() ? transport.name() : transport.name() + " " + peer.connectionName();
         Broker.SessionSpec spec = new Broker.SessionSpec(
-                method.virtualHost(), user, name, Amqp091Protocol.NAME, peer.product(), connection);
-        broker.connect(
-                spec,
-                transport.loop(),
-                this.<BrokerSession>callback(
-                        Step.CONNECTING,
-                        session -> {
-                            step = Step.DONE;
-                            connection.onOpened(session);
-                        },
-                        session -> session.close(NoOpCallbackFactory.always(() -> {})),
-                        error -> connection.fail(openFault(error))));
+                method.virtualHost(), login.user(), name, Amqp091Protocol.NAME, peer.product(), connection);
+        login.connect(spec, connection::onOpened, error -> connection.fail(openFault(error)));
     }
 
     /** Reports channel-level errors from connection.open as 530 (not-allowed). */
@@ -230,50 +170,13 @@ final class Amqp091Handshake {
                 : ProtocolFault.at(MethodId.CONNECTION_OPEN, ReplyCode.NOT_ALLOWED, fault.text());
     }
 
-    /** Creates a callback that resumes reading. If the step has changed meanwhile, {@code late} gets the result. */
-    private <T> Callback<T> callback(Step expected, Consumer<T> done, Consumer<T> late, Consumer<BrokerError> failed) {
-        return new Callback<>() {
-            @Override
-            public void onSuccess(T result) {
-                (step == expected ? done : late).accept(result);
-                pauses.remove(Reason.HANDSHAKE);
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {
-                if (step == expected) {
-                    failed.accept(error);
-                }
-                pauses.remove(Reason.HANDSHAKE);
-            }
-        };
-    }
-
     // ---- after the handshake
 
     /** Handles connection.update-secret (RabbitMQ extension); the user must stay the same. */
     void updateSecret(ConnectionMethod.UpdateSecret method) {
-        authenticator.renew(
-                user,
+        login.renew(
                 method.newSecret(),
-                transport.peer(),
-                transport.loop(),
-                new Callback<>() {
-                    @Override
-                    public void onSuccess(UserPrincipal renewed) {
-                        if (connection.running()) {
-                            user = renewed;
-                            FrameEncoder.connectionUpdateSecretOk(connection.out());
-                        }
-                    }
-
-                    @Override
-                    public void onFailure(BrokerError error) {
-                        if (connection.running()) {
-                            connection.fail(
-                                    ProtocolFault.at(method.id(), ReplyCode.NOT_ALLOWED, "New secret was refused"));
-                        }
-                    }
-                });
+                () -> FrameEncoder.connectionUpdateSecretOk(connection.out()),
+                error -> connection.fail(ProtocolFault.at(method.id(), ReplyCode.NOT_ALLOWED, "New secret was refused")));
     }
 }

@@ -7,7 +7,6 @@ import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.DeliveryConstraint;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.connection.OutputFlushListener;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ChannelMethod;
@@ -15,6 +14,9 @@ import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
+import io.sluicemq.protocol.common.connection.OutputScheduler;
+import io.sluicemq.protocol.common.consumer.SessionTransaction;
+import io.sluicemq.protocol.common.consumer.UnackedDeliveries;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
@@ -31,15 +33,15 @@ final class ChannelConsumeHandler {
     private final Amqp091Connection connection;
     private final Map<String, ChannelConsumer> consumers = new LinkedHashMap<>(0);
     private final ChannelDeliveryLimiter limiter = new ChannelDeliveryLimiter(consumers.values(), new LimiterOutput());
-    private final UnackedDeliveries unacked = new UnackedDeliveries();
-    private final UnackedDeliveries.Visitor accept =
+    private final UnackedDeliveries<Delivery, ChannelConsumer> unacked = new UnackedDeliveries<>();
+    private final UnackedDeliveries.Visitor<Delivery, ChannelConsumer> accept =
             (tag, delivery, consumer) -> settle(delivery, consumer, Outcome.ACCEPTED);
-    private final UnackedDeliveries.Visitor reject =
+    private final UnackedDeliveries.Visitor<Delivery, ChannelConsumer> reject =
             (tag, delivery, consumer) -> settle(delivery, consumer, Outcome.REJECTED);
-    private final UnackedDeliveries.Visitor requeue =
+    private final UnackedDeliveries.Visitor<Delivery, ChannelConsumer> requeue =
             (tag, delivery, consumer) -> settle(delivery, consumer, Outcome.REQUEUED);
-    private final UnackedDeliveries.Visitor addToTransaction = this::addToTransaction;
-    private final UnackedDeliveries.Visitor resend = this::resend;
+    private final UnackedDeliveries.Visitor<Delivery, ChannelConsumer> addToTransaction = this::addToTransaction;
+    private final UnackedDeliveries.Visitor<Delivery, ChannelConsumer> resend = this::resend;
     private DirectReplyToConsumer replies;
     private int prefetch;
     private long lastDeliveryTag;
@@ -228,7 +230,7 @@ final class ChannelConsumeHandler {
     }
 
     long sentBytes() {
-        return connection.sentBytes();
+        return connection.sentBodyBytes();
     }
 
     private void end(ChannelConsumer consumer) {
@@ -268,12 +270,8 @@ final class ChannelConsumeHandler {
         }
     }
 
-    /** @param windowOwner the window to release after the flush, or null if that is already scheduled */
-    void deliverReply(ShortString tag, Delivery delivery, OutputFlushListener windowOwner) {
+    void deliverReply(ShortString tag, Delivery delivery) {
         if (channel.isOpen()) {
-            if (windowOwner != null) {
-                connection.deferWindowRelease(windowOwner);
-            }
             send(tag, null, delivery);
         }
     }
@@ -323,12 +321,8 @@ final class ChannelConsumeHandler {
         }
     }
 
-    boolean isWritable() {
-        return connection.isWritable();
-    }
-
-    void whenWritable(Runnable resume) {
-        connection.whenWritable(resume);
+    OutputScheduler output() {
+        return connection.output();
     }
 
     private final class LimiterOutput implements ChannelDeliveryLimiter.Output {
@@ -352,12 +346,12 @@ final class ChannelConsumeHandler {
 
         @Override
         public boolean isWritable() {
-            return connection.isWritable();
+            return output().isWritable();
         }
 
         @Override
         public void whenWritable(Runnable resume) {
-            connection.whenWritable(resume);
+            output().whenWritable(resume);
         }
     }
 
@@ -366,9 +360,7 @@ final class ChannelConsumeHandler {
             connection.settleLater(delivery, Outcome.RELEASED);
             return;
         }
-        if (consumer.addBuffered(delivery.windowBytes())) {
-            connection.deferWindowRelease(consumer);
-        }
+        consumer.window().add(delivery.windowBytes());
         send(consumer.tag(), consumer, delivery);
     }
 
@@ -509,8 +501,8 @@ final class ChannelConsumeHandler {
                 return;
             }
         }
-        ChannelTransaction transaction = transactionFor(outcome);
-        UnackedDeliveries.Visitor visitor = transaction != null ? addToTransaction : visitor(outcome);
+        SessionTransaction<ChannelConsumer> transaction = transactionFor(outcome);
+        UnackedDeliveries.Visitor<Delivery, ChannelConsumer> visitor = transaction != null ? addToTransaction : visitor(outcome);
         if (!multiple) {
             unacked.remove(deliveryTag, visitor);
         } else {
@@ -524,11 +516,11 @@ final class ChannelConsumeHandler {
     }
 
     /** Qpid JMS rejects prefetched messages before a rollback and expects that to bypass the transaction. */
-    private ChannelTransaction transactionFor(Outcome outcome) {
+    private SessionTransaction<ChannelConsumer> transactionFor(Outcome outcome) {
         return outcome != Outcome.ACCEPTED && connection.peer().qpidJms() ? null : channel.transaction();
     }
 
-    private UnackedDeliveries.Visitor visitor(Outcome outcome) {
+    private UnackedDeliveries.Visitor<Delivery, ChannelConsumer> visitor(Outcome outcome) {
         return switch (outcome) {
             case ACCEPTED -> accept;
             case REJECTED -> reject;
@@ -539,18 +531,23 @@ final class ChannelConsumeHandler {
     }
 
     private void settle(Delivery delivery, ChannelConsumer consumer, Outcome outcome) {
+        onSettled(consumer);
+        delivery.settle(outcome);
+    }
+
+    /** @param consumer null for basic.get, which does not count against the prefetch limit */
+    private void onSettled(ChannelConsumer consumer) {
         if (consumer != null) {
             limiter.onSettled();
         }
-        delivery.settle(outcome);
     }
 
     private void addToTransaction(long tag, Delivery delivery, ChannelConsumer consumer) {
         channel.transaction().addAck(tag, delivery, consumer);
     }
 
-    void committed(ChannelTransaction transaction) {
-        transaction.onCommitted(limiter);
+    void committed(SessionTransaction<ChannelConsumer> transaction) {
+        transaction.onCommitted(this::onSettled);
         limiter.dispatch();
     }
 
@@ -558,8 +555,8 @@ final class ChannelConsumeHandler {
      * After a rollback, acknowledged deliveries become unacknowledged again, as in RabbitMQ. Qpid JMS acknowledges only
      * just before a commit and expects redelivery instead.
      */
-    void rolledBack(ChannelTransaction transaction) {
-        UnackedDeliveries taken = transaction.rollback();
+    void rolledBack(SessionTransaction<ChannelConsumer> transaction) {
+        UnackedDeliveries<Delivery, ChannelConsumer> taken = transaction.rollback();
         if (connection.peer().qpidJms()) {
             taken.removeUpTo(lastDeliveryTag, requeue);
             limiter.dispatchAfterAck();
@@ -589,7 +586,7 @@ final class ChannelConsumeHandler {
     // ---- closing
 
     /** Cancels all consumers and requeues their deliveries, oldest first because redelivery can be immediate. */
-    void release(ChannelTransaction transaction) {
+    void release(SessionTransaction<ChannelConsumer> transaction) {
         for (ChannelConsumer consumer : consumers.values()) {
             consumer.end();
             if (consumer.handle() != null) {
@@ -605,7 +602,7 @@ final class ChannelConsumeHandler {
     }
 
     /** Requeues all unacknowledged deliveries, including those acknowledged in the uncommitted transaction. */
-    void requeueAll(ChannelTransaction transaction) {
+    void requeueAll(SessionTransaction<ChannelConsumer> transaction) {
         if (transaction != null) {
             unacked.restore(transaction.discard());
         }

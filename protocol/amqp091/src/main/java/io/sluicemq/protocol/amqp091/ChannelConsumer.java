@@ -4,13 +4,13 @@ import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.DeliveryConstraint;
-import io.sluicemq.api.connection.OutputFlushListener;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
+import io.sluicemq.protocol.common.connection.OutputScheduler;
 
 /** A consumer on a channel: its tag, granted credit and window usage. */
 @LoopOwned
-final class ChannelConsumer implements ConsumerTarget, OutputFlushListener {
+final class ChannelConsumer implements ConsumerTarget {
 
     private final ChannelConsumeHandler consumeHandler;
     private final ShortString tag;
@@ -19,12 +19,13 @@ final class ChannelConsumer implements ConsumerTarget, OutputFlushListener {
     private boolean ended;
     private ConsumerHandle.PauseReason paused = ConsumerHandle.PauseReason.NONE;
     private int granted;
-    private long bufferedBytes;
+    private final OutputScheduler.Window window;
 
     /** @param sharedCredit whether each delivery needs credit from the channel-wide prefetch limit */
     ChannelConsumer(ChannelConsumeHandler consumeHandler, ShortString tag, boolean sharedCredit) {
         this.consumeHandler = consumeHandler;
         this.tag = tag;
+        this.window = consumeHandler.output().newWindow(this::onWritten);
         this.sharedCredit = sharedCredit;
     }
 
@@ -81,18 +82,12 @@ final class ChannelConsumer implements ConsumerTarget, OutputFlushListener {
 
     // ---- window
 
-    /** Records window bytes written to the output buffer; returns true if none were buffered before. */
-    boolean addBuffered(int bytes) {
-        boolean first = bufferedBytes == 0;
-        bufferedBytes += bytes;
-        return first && bytes > 0;
+    OutputScheduler.Window window() {
+        return window;
     }
 
-    @Override
-    public void onOutputFlushed() {
-        long bytes = bufferedBytes;
-        bufferedBytes = 0;
-        if (!ended && bytes > 0) {
+    private void onWritten(long bytes) {
+        if (!ended) {
             handle.written(bytes);
         }
     }

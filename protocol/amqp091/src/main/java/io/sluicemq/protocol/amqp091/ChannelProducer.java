@@ -1,71 +1,37 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Producer;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
+import io.sluicemq.protocol.common.connection.ParkingProducer;
 
 /**
- * The producer that represents a channel in the broker. Outlives the channel while it has parked publishes.
- *
- * <p>A client known to support channel.flow is throttled and blocked per channel. Other clients are throttled by
- * pausing reads, but only if that delays nothing else: no other channel, consumer or acknowledgement.
- * {@link ParkedPublishLimiter} handles clients that keep publishing to a full address.
+ * The producer that represents a channel in the broker. A client known to support channel.flow (spec §1.4.2.3) is
+ * stopped per channel. The broker does not wait for flow-ok, because some clients never send it.
  */
 @LoopOwned
-final class ChannelProducer extends Producer {
-
-    /** Below these thresholds the channel is not stopped, so a briefly full address goes unnoticed. */
-    static final long BLOCK_THRESHOLD_BYTES = 64 * 1024;
-
-    static final int BLOCK_THRESHOLD_MESSAGES = 256;
+final class ChannelProducer extends ParkingProducer {
 
     private final Amqp091Channel channel;
     private final Amqp091Connection connection;
-    private final ChannelFlowController flow;
-    private long countedBytes;
-    private int countedMessages;
-    private boolean blocked;
-    private boolean reading = true;
 
     ChannelProducer(Amqp091Channel channel, Amqp091Connection connection) {
-        super(connection.loop());
+        super(connection, flowSupport(connection.peer()));
         this.channel = channel;
         this.connection = connection;
-        this.flow = new ChannelFlowController(channel, connection);
     }
 
-    Amqp091Channel channel() {
-        return channel;
+    private static FlowSupport flowSupport(Amqp091ClientCapabilities peer) {
+        if (!peer.supportsFlow()) {
+            return FlowSupport.NONE;
+        }
+        return peer.qpidJms() ? FlowSupport.SIGNAL_WITH_TIMEOUT : FlowSupport.SIGNAL;
     }
 
     @Override
     public String description() {
         return "channel " + channel.number();
-    }
-
-    // ---- full addresses
-
-    @Override
-    protected void onParkedChanged() {
-        long bytes = parkedBytes() - countedBytes;
-        int messages = parkedMessages() - countedMessages;
-        countedBytes += bytes;
-        countedMessages += messages;
-        if (messages > 0) {
-            flow.onPublishParked();
-        }
-        connection.parkedPublishes().onParkedChanged(this, bytes, messages);
-    }
-
-    /** @param nearLimit whether the connection as a whole is close to its limit on parked bytes */
-    void updateFlow(boolean nearLimit) {
-        boolean over =
-                nearLimit || parkedBytes() >= BLOCK_THRESHOLD_BYTES || parkedMessages() >= BLOCK_THRESHOLD_MESSAGES;
-        blocked = parkedMessages() > 0 && (blocked || over);
-        if (connection.peer().supportsFlow()) {
-            flow.setBlocked(blocked);
-        }
     }
 
     @Override
@@ -80,23 +46,28 @@ final class ChannelProducer extends Producer {
         }
     }
 
-    // ---- throttling
-
     @Override
-    protected void onThrottleChanged(boolean throttle) {
-        if (connection.peer().supportsFlow()) {
-            flow.setThrottled(throttle);
-        } else if (throttle && channel.isOpen() && connection.onlyPublishes(channel)) {
-            reading = false;
-            connection.pausePublisher();
-        }
-        if (!throttle && !reading) {
-            reading = true;
-            connection.resumePublisher();
-        }
+    protected boolean isOpen() {
+        return channel.isOpen();
     }
 
-    void onChannelClosing() {
-        flow.onChannelClosing();
+    @Override
+    protected void onFlowChanged(boolean active) {
+        FrameEncoder.channelFlow(connection.out(), channel.number(), active);
+    }
+
+    @Override
+    protected void close(BrokerError error) {
+        onRejected(error);
+    }
+
+    @Override
+    protected boolean isAloneOnConnection() {
+        return connection.channelCount() == 1 && channel.onlyPublishes();
+    }
+
+    @Override
+    protected void onParkedDrained() {
+        channel.onParkedDrained();
     }
 }

@@ -8,48 +8,25 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.ConnectionDetails;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
-import java.util.ArrayList;
-import java.util.Arrays;
+import io.sluicemq.protocol.common.consumer.SessionTransaction;
+import io.sluicemq.protocol.common.producer.BodyAssembler;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 
-/**
- * The publishing side of a channel: assembles frames into messages, publishes them, and sends returns and confirms.
- *
- * <p>The declared body size is untrusted, so beyond one frame the buffer grows only as bytes arrive. A large body is
- * not read until the broker has reserved memory for all of it.
- */
+/** The publishing side of a channel: assembles frames into messages, publishes them, and sends returns and confirms. */
 @LoopOwned
-final class ChannelPublishHandler {
+final class ChannelPublishHandler implements BodyAssembler.Listener {
 
     private enum ExpectedFrame {
         METHOD,
         HEADER,
         BODY
     }
-
-    /** Bodies up to about one frame in size are allocated before they arrive. */
-    private static final int MAX_PREALLOCATED_BYTES = 128 * 1024;
-
-    /** Larger bodies need a memory reservation. */
-    private static final int LARGE_BODY_BYTES = 1 << 20;
-
-    /** To avoid repeated copying, a large body is fully allocated once this fraction of it has arrived. */
-    private static final int FULL_ALLOCATION_DIVISOR = 4;
-
-    /** The base timeout for receiving a large body, extended in proportion to its size. */
-    private static final long MIN_BODY_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
-
-    private static final int MIN_BYTES_PER_SECOND = 256 * 1024;
-
-    private static final byte[] NO_BYTES = {};
 
     private final Amqp091Channel channel;
     private final Amqp091Connection connection;
@@ -58,20 +35,15 @@ final class ChannelPublishHandler {
     private ShortString routingKey;
     private boolean mandatory;
     private PublishMetadata metadata;
-    private byte[] body = NO_BYTES;
-    private int bodyLength;
-    private int receivedBytes;
+    private final BodyAssembler body;
     private final ChannelProducer producer;
-    private final RecentPublishTargets targets = new RecentPublishTargets();
-    private boolean awaitsMemory;
-    private BrokerSession.Reservation reservation;
-    private Loop.Timer bodyTimer;
     private PublisherConfirmTracker confirms;
     private Runnable flushConfirms;
 
     ChannelPublishHandler(Amqp091Channel channel, Amqp091Connection connection) {
         this.channel = channel;
         this.connection = connection;
+        this.body = new BodyAssembler(connection, this);
         this.producer = new ChannelProducer(channel, connection);
     }
 
@@ -80,7 +52,7 @@ final class ChannelPublishHandler {
     }
 
     List<ConnectionDetails.Target> targets() {
-        return targets.list(producer.description());
+        return producer.targets();
     }
 
     boolean confirms() {
@@ -120,32 +92,16 @@ final class ChannelPublishHandler {
                             : "expected method frame, got non method frame instead");
             return;
         }
-        long max = connection.options().maxMessageBytes();
-        if (bodySize > max) {
-            tooLarge(bodySize, max);
-            return;
-        }
-        long sessionMax = connection.session().maxMessageBytes();
-        if (bodySize > sessionMax) {
-            connection.session().onMessageTooLarge();
-            tooLarge(bodySize, sessionMax);
+        long exceeded = connection.inbound().exceededSizeLimit(bodySize);
+        if (exceeded >= 0) {
+            tooLarge(bodySize, exceeded);
             return;
         }
         metadata = connection.publishMetadata(properties);
-        bodyLength = (int) bodySize;
-        receivedBytes = 0;
-        if (bodyLength == 0) {
-            body = NO_BYTES;
-            complete();
-            return;
-        }
         expecting = ExpectedFrame.BODY;
-        if (bodyLength > LARGE_BODY_BYTES) {
-            channel.beginRequest();
-            awaitsMemory = true;
-            reservation = connection.session().reserve(bodyLength, this::memoryGranted);
-        } else if (bodyLength <= MAX_PREALLOCATED_BYTES && connection.reservePartial(bodyLength)) {
-            body = new byte[bodyLength];
+        body.begin((int) bodySize);
+        if (bodySize == 0) {
+            complete();
         }
     }
 
@@ -155,89 +111,32 @@ final class ChannelPublishHandler {
                 "message size " + bodySize + " is larger than configured max size " + max);
     }
 
-    private void memoryGranted() {
-        awaitsMemory = false;
-        bodyTimer = connection.loop().schedule(timeoutNanos(bodyLength), this::onBodyTimeout);
-        channel.endRequest();
+    @Override
+    public void onWaiting() {
+        channel.commands().beginRequest();
     }
 
-    private static long timeoutNanos(int bytes) {
-        return MIN_BODY_TIMEOUT_NANOS + TimeUnit.SECONDS.toNanos(bytes / MIN_BYTES_PER_SECOND);
+    @Override
+    public void onWaitEnded() {
+        channel.commands().endRequest();
     }
 
-    /** A stalled publisher must not keep a reservation that other publishers may be waiting for. */
-    private void onBodyTimeout() {
-        if (connection.readingPaused()) {
-            bodyTimer = connection.loop().schedule(MIN_BODY_TIMEOUT_NANOS, this::onBodyTimeout);
-            return;
-        }
-        channel.failConnection(
-                ReplyCode.RESOURCE_ERROR,
-                MethodId.BASIC_PUBLISH,
-                "timeout receiving message body: received " + receivedBytes + " of " + bodyLength + " bytes");
-    }
-
-    private void endReservation() {
-        if (reservation != null) {
-            reservation.release();
-            reservation = null;
-        }
-        if (bodyTimer != null) {
-            bodyTimer.cancel();
-            bodyTimer = null;
-        }
+    @Override
+    public void onFailed(String reason) {
+        channel.failConnection(ReplyCode.RESOURCE_ERROR, MethodId.BASIC_PUBLISH, reason);
     }
 
     void onBody(ByteBuf in, int index, int length) {
-        if (ensureCapacity(length)) {
-            in.getBytes(index, body, receivedBytes, length);
-            onReceived(length);
-        }
-    }
-
-    void onBody(byte[] bytes) {
-        if (ensureCapacity(bytes.length)) {
-            System.arraycopy(bytes, 0, body, receivedBytes, bytes.length);
-            onReceived(bytes.length);
-        }
-    }
-
-    private boolean ensureCapacity(int length) {
-        if (expecting != ExpectedFrame.BODY) {
-            unexpected(
-                    expecting == ExpectedFrame.HEADER
-                            ? "expected content header for class 60, got non content header frame instead"
-                            : "expected method frame, got non method frame instead");
-            return false;
-        }
-        if (length > bodyLength - receivedBytes) {
-            unexpected("content body exceeds the declared size of " + bodyLength + " bytes");
-            return false;
-        }
-        int needed = receivedBytes + length;
-        if (needed > body.length) {
-            int larger =
-                    (int) Math.min(bodyLength, Math.max(needed, Math.max(MAX_PREALLOCATED_BYTES, body.length * 2L)));
-            if (reservation != null) {
-                int threshold = bodyLength / FULL_ALLOCATION_DIVISOR;
-                larger = needed > threshold ? bodyLength : Math.min(larger, threshold);
-            }
-            if (reservation == null && !connection.reservePartial(larger - body.length)) {
-                return false;
-            }
-            body = Arrays.copyOf(body, larger);
-        }
-        return true;
-    }
-
-    private void onReceived(int length) {
-        receivedBytes += length;
-        if (receivedBytes == bodyLength) {
-            if (reservation == null) {
-                connection.freePartial(body.length);
-            }
+        if (expecting == ExpectedFrame.HEADER) {
+            unexpected("expected content header for class 60, got non content header frame instead");
+        } else if (expecting == ExpectedFrame.METHOD) {
+            unexpected("expected method frame, got non method frame instead");
+        } else if (length > body.remainingBytes()) {
+            int declared = body.receivedBytes() + body.remainingBytes();
+            unexpected("content body exceeds the declared size of " + declared + " bytes");
+        } else if (body.append(in, index, length) && body.remainingBytes() == 0) {
             complete();
-            endReservation();
+            body.release();
         }
     }
 
@@ -252,8 +151,7 @@ final class ChannelPublishHandler {
     // ---- messages
 
     private void complete() {
-        byte[] complete = body;
-        body = NO_BYTES;
+        byte[] complete = body.take();
         expecting = ExpectedFrame.METHOD;
         if (metadata.error() != null) {
             fail(ReplyCode.PRECONDITION_FAILED, metadata.error());
@@ -283,7 +181,6 @@ final class ChannelPublishHandler {
         if (!metadata.bccKeys().isEmpty()) {
             message.hiddenKeys(metadata.bccKeys());
         }
-        targets.count(message.exchange(), message.routingKey());
         publish(message);
     }
 
@@ -316,52 +213,35 @@ final class ChannelPublishHandler {
     }
 
     private void send(Message message) {
-        ChannelTransaction transaction = channel.transaction();
+        SessionTransaction<ChannelConsumer> transaction = channel.transaction();
         int queues;
         if (transaction != null) {
+            producer.onPublished(message);
             queues = transaction.publish(message);
         } else if (confirms != null) {
             PublishCompletion completion = new PublishCompletion(this, confirms.nextSequence());
-            queues = connection.session().publish(message, completion, producer);
+            queues = producer.publish(message, completion);
             completion.seal();
         } else {
-            queues = connection.session().publish(message, null, producer);
+            queues = producer.publish(message, null);
         }
-        connection.onPublished();
         if (queues > 0) {
             return;
         }
         switch (queues) {
-            case BrokerSession.NO_EXCHANGE -> channel.fail(Amqp091ErrorMapper.of(
-                    new BrokerError.NotFound(Kind.EXCHANGE, message.exchange(), connection.virtualHost()),
-                    MethodId.BASIC_PUBLISH));
             case BrokerSession.INTERNAL_EXCHANGE -> fail(
                     ReplyCode.ACCESS_REFUSED,
                     "cannot publish to internal "
                             + Amqp091ErrorMapper.describe(Kind.EXCHANGE, message.exchange(), connection.virtualHost()));
-            case BrokerSession.NO_ACCESS ->
-                channel.fail(Amqp091ErrorMapper.of(accessError(message), MethodId.BASIC_PUBLISH));
+            case BrokerSession.NO_EXCHANGE, BrokerSession.NO_ACCESS ->
+                channel.fail(Amqp091ErrorMapper.of(producer.refusal(queues, message), MethodId.BASIC_PUBLISH));
             case BrokerSession.MATCHING_LIMIT ->
                 fail(ReplyCode.PRECONDITION_FAILED, BrokerSession.MATCHING_LIMIT_REASON);
             default -> unroutable(message, transaction);
         }
     }
 
-    /** Returns the access error for the first routing key that is not permitted. */
-    private BrokerError accessError(Message message) {
-        BrokerSession session = connection.session();
-        BrokerError error = session.checkPublishAccess(message.exchange(), message.routingKey());
-        List<String> others = new ArrayList<>(message.extraKeys());
-        others.addAll(message.hiddenKeys());
-        for (int i = 0; error == null && i < others.size(); i++) {
-            error = session.checkPublishAccess(message.exchange(), others.get(i));
-        }
-        return error == null // permission was granted after the publish was checked
-                ? new BrokerError.Unavailable("permissions changed while the message was being published")
-                : error;
-    }
-
-    private void unroutable(Message message, ChannelTransaction transaction) {
+    private void unroutable(Message message, SessionTransaction<ChannelConsumer> transaction) {
         if (!mandatory) {
             return;
         }
@@ -431,15 +311,8 @@ final class ChannelPublishHandler {
 
     /** Discards any incomplete message when the channel closes. */
     void release() {
-        producer.onChannelClosing();
-        if (awaitsMemory) {
-            awaitsMemory = false;
-            channel.cancelRequest();
-        } else if (expecting == ExpectedFrame.BODY && reservation == null) {
-            connection.freePartial(body.length);
-        }
-        endReservation();
-        body = NO_BYTES;
+        producer.release();
+        body.release();
         metadata = null;
         expecting = ExpectedFrame.METHOD;
     }

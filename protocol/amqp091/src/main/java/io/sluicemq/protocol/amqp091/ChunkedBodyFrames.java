@@ -1,56 +1,29 @@
 package io.sluicemq.protocol.amqp091;
 
-import io.sluicemq.api.ChunkedOutput;
 import io.sluicemq.protocol.amqp091.codec.FrameFormat;
+import io.sluicemq.protocol.common.connection.FramedBody;
 import java.nio.ByteBuffer;
 
-/**
- * The body frames of a large message (spec §4.2.6), encoded on demand with up to {@code chunk} body bytes each.
- *
- * @param from the offset of the content in {@code body}
- * @param bodyLength the content length in bytes, at least 1
- */
-record ChunkedBodyFrames(int channel, byte[] body, int from, int bodyLength, int chunk) implements ChunkedOutput {
+/** The body frames of a large message (spec §4.2.6), with up to {@code chunk} body bytes each. */
+final class ChunkedBodyFrames extends FramedBody {
 
-    private int frameLength() {
-        return chunk + FrameFormat.OVERHEAD;
+    private static final byte[] SUFFIX = {FrameFormat.END};
+
+    private final short channel;
+
+    ChunkedBodyFrames(int channel, byte[] body, int from, int bodyLength, int chunk) {
+        super(body, from, bodyLength, chunk, FrameFormat.OVERHEAD);
+        this.channel = (short) channel;
     }
 
     @Override
-    public long length() {
-        long frames = (bodyLength + (long) chunk - 1) / chunk;
-        return bodyLength + frames * FrameFormat.OVERHEAD;
+    protected byte[] prefix(int size, boolean first, boolean last) {
+        byte type = FrameFormat.BODY;
+        return ByteBuffer.allocate(FrameFormat.PREFIX).put(type).putShort(channel).putInt(size).array();
     }
 
     @Override
-    public void copy(long position, ByteBuffer target) {
-        long at = position;
-        while (at < length() && target.hasRemaining()) {
-            int start = (int) (at / frameLength()) * chunk;
-            int size = Math.min(chunk, bodyLength - start);
-            int within = (int) (at % frameLength());
-            if (within < FrameFormat.PREFIX) {
-                target.put(prefixByte(within, size));
-                at++;
-            } else if (within < FrameFormat.PREFIX + size) {
-                int done = within - FrameFormat.PREFIX;
-                int length = Math.min(size - done, target.remaining());
-                target.put(body, from + start + done, length);
-                at += length;
-            } else {
-                target.put(FrameFormat.END);
-                at++;
-            }
-        }
-    }
-
-    /** Returns one byte of the frame prefix (type, channel, size). */
-    private byte prefixByte(int index, int size) {
-        return switch (index) {
-            case 0 -> FrameFormat.BODY;
-            case 1 -> (byte) (channel >> 8);
-            case 2 -> (byte) channel;
-            default -> (byte) (size >> 8 * (6 - index));
-        };
+    protected byte[] suffix(boolean last) {
+        return SUFFIX;
     }
 }

@@ -4,6 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import io.sluicemq.protocol.amqp091.codec.FrameFormat;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
+import io.sluicemq.protocol.common.connection.FramedBody;
 
 /** Writes the content header and body frames that follow basic.deliver, basic.get-ok or basic.return. */
 final class ContentFrameWriter {
@@ -12,9 +13,6 @@ final class ContentFrameWriter {
     private static final int HEADER_FIXED = 12;
 
     private static final int BASIC_CLASS = MethodId.classOf(MethodId.BASIC_DELIVER);
-
-    /** Bodies of at least this size are copied only as the socket becomes writable. */
-    private static final int MIN_CHUNKED_BYTES = 256 * 1024;
 
     private ContentFrameWriter() {}
 
@@ -30,7 +28,7 @@ final class ContentFrameWriter {
     static void write(
             Amqp091Connection connection, int channel, byte[] properties, byte[] body, int from, int bodyLength) {
         int chunk = Math.min(FrameEncoder.bodyChunk(connection.frameMax()), Math.max(1, bodyLength));
-        boolean chunked = bodyLength >= MIN_CHUNKED_BYTES;
+        boolean chunked = bodyLength >= FramedBody.MIN_BYTES;
         ByteBuf out = connection.out();
         out.ensureWritable(headerFrameLength(properties) + (chunked ? 0 : FrameFormat.OVERHEAD + chunk));
         out.writeByte(FrameFormat.HEADER).writeShort(channel).writeInt(HEADER_FIXED + properties.length);

@@ -3,13 +3,12 @@ package io.sluicemq.protocol.amqp091;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.OutputHold;
 import io.sluicemq.api.PortableMessage;
-import io.sluicemq.base.SharedArrayCache;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.amqp091.conversion.PortableToAmqp091Converter;
+import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
@@ -18,34 +17,27 @@ record ConvertedMessageContent(byte[] header, PortableMessage.Body.Data body) {
 
     private record ConvertedHeader(BasicProperties properties, List<DeadLetterEvent> deaths) {}
 
-    /** Large bodies that the conversion had to copy, which all consumers of the message share. */
-    private static final SharedArrayCache<Message, ConvertedHeader> BODIES = new SharedArrayCache<>();
+    private static final ForeignMessageCache<ConvertedHeader> CACHE =
+            new ForeignMessageCache<>(ConvertedMessageContent::convert);
 
     /** @param absoluteExpiry whether the client treats the expiration as an absolute time (Qpid JMS) */
     static ConvertedMessageContent of(Delivery delivery, boolean absoluteExpiry) {
         Message message = delivery.message();
         String expiration = expiration(delivery, absoluteExpiry);
-        boolean large = message.bodyBytes() >= OutputHold.MIN_BYTES;
-        byte[] shared = large ? BODIES.get(message) : null;
-        if (shared == null) {
-            PortableMessage portable = message.format().toPortable(message);
-            PortableToAmqp091Converter.Content content =
-                    PortableToAmqp091Converter.of(portable, message.durable(), expiration);
-            PortableMessage.Body.Data data = content.body();
-            if (!large || data.length() == 0 || data.bytes() == message.body()) {
-                return new ConvertedMessageContent(
-                        DeliveryHeaderEncoder.of(content.properties(), portable.deaths(), delivery), data);
-            }
-            BasicProperties common = content.properties().edit().remove(BasicProperty.EXPIRATION).build();
-            shared = BODIES.share(message, data.bytes(), new ConvertedHeader(common, portable.deaths()));
-        }
-        ConvertedHeader converted = BODIES.metadataOf(shared);
+        ForeignMessageCache.Converted<ConvertedHeader> content = CACHE.convert(message);
+        ConvertedHeader converted = content.header();
         BasicProperties properties = expiration == null
                 ? converted.properties()
                 : converted.properties().edit().set(BasicProperty.EXPIRATION, expiration).build();
         return new ConvertedMessageContent(
                 DeliveryHeaderEncoder.of(properties, converted.deaths(), delivery),
-                new PortableMessage.Body.Data(shared));
+                content.body());
+    }
+
+    private static ForeignMessageCache.Converted<ConvertedHeader> convert(Message message, PortableMessage portable) {
+        PortableToAmqp091Converter.Content content = PortableToAmqp091Converter.of(portable, message.durable(), null);
+        return new ForeignMessageCache.Converted<>(
+                new ConvertedHeader(content.properties(), portable.deaths()), content.body());
     }
 
     private static String expiration(Delivery delivery, boolean absoluteExpiry) {

@@ -3,14 +3,14 @@ package io.sluicemq.protocol.amqp091;
 import io.sluicemq.api.ConsumerOperations;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
-import io.sluicemq.api.connection.OutputFlushListener;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
+import io.sluicemq.protocol.common.connection.OutputScheduler;
 import java.util.ArrayDeque;
 
 /** A channel's direct reply-to consumer (RabbitMQ extension), which receives replies without a queue. */
 @LoopOwned
-final class DirectReplyToConsumer implements ConsumerTarget, OutputFlushListener {
+final class DirectReplyToConsumer implements ConsumerTarget {
 
     /** The name that clients consume from and set as reply-to; also the prefix of generated reply addresses. */
     static final String PSEUDO_QUEUE = "amq.rabbitmq.reply-to";
@@ -23,11 +23,12 @@ final class DirectReplyToConsumer implements ConsumerTarget, OutputFlushListener
     private final ArrayDeque<Delivery> waiting = new ArrayDeque<>(0);
 
     private boolean awaitsWritable;
-    private long bufferedBytes;
+    private final OutputScheduler.Window window;
 
     DirectReplyToConsumer(ChannelConsumeHandler consumeHandler, ConsumerOperations session, ShortString tag) {
         this.consumeHandler = consumeHandler;
         this.tag = tag;
+        this.window = consumeHandler.output().newWindow(this::onWritten);
         this.address = session.openReplyAddress(this);
     }
 
@@ -59,25 +60,21 @@ final class DirectReplyToConsumer implements ConsumerTarget, OutputFlushListener
     }
 
     private void deliverWaiting() {
-        while (!closed && !waiting.isEmpty() && consumeHandler.isWritable()) {
+        while (!closed && !waiting.isEmpty() && consumeHandler.output().isWritable()) {
             Delivery delivery = waiting.poll();
-            boolean first = bufferedBytes == 0;
-            bufferedBytes += delivery.windowBytes();
-            consumeHandler.deliverReply(tag, delivery, first ? this : null);
+            window.add(delivery.windowBytes());
+            consumeHandler.deliverReply(tag, delivery);
         }
         if (!closed && !waiting.isEmpty() && !awaitsWritable) {
             awaitsWritable = true;
-            consumeHandler.whenWritable(() -> {
+            consumeHandler.output().whenWritable(() -> {
                 awaitsWritable = false;
                 deliverWaiting();
             });
         }
     }
 
-    @Override
-    public void onOutputFlushed() {
-        long bytes = bufferedBytes;
-        bufferedBytes = 0;
+    private void onWritten(long bytes) {
         if (!closed) {
             address.written(bytes);
         }

@@ -3,8 +3,8 @@ package io.sluicemq.protocol.amqp091;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.connection.ReloadedMessage;
 import io.sluicemq.base.Loop;
+import io.sluicemq.protocol.common.consumer.ReloadedMessage;
 import java.util.function.Consumer;
 
 /** A delivery resent by basic.recover without requeue. It is not charged to the consumer's window again. */

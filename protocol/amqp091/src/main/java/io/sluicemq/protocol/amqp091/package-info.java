@@ -3,7 +3,7 @@
  *
  * <p>{@link Amqp091Protocol} creates an {@code Amqp091Connection} per socket, which dispatches frames to its channels.
  * Each {@code Amqp091Channel} processes one request at a time and delegates to {@code ChannelTopologyHandler},
- * {@code ChannelPublishHandler}, {@code ChannelConsumeHandler} or {@code ChannelTransaction}.
+ * {@code ChannelPublishHandler}, {@code ChannelConsumeHandler} or {@code SessionTransaction}.
  *
  * <p>All state is confined to the connection's event loop, which also provides the clock and timers.
  */

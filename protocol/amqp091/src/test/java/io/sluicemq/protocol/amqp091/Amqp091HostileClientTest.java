@@ -2,13 +2,13 @@ package io.sluicemq.protocol.amqp091;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.connection.ConnectionLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
+import io.sluicemq.protocol.common.connection.ConnectionLogger;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
 import java.util.List;

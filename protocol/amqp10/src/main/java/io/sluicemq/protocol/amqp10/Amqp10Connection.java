@@ -3,20 +3,9 @@ package io.sluicemq.protocol.amqp10;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.Callback;
-import io.sluicemq.api.ConnectionDetails;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.ProtocolEngine;
-import io.sluicemq.api.SessionListener;
 import io.sluicemq.api.TransportConnection;
 import io.sluicemq.api.UserPrincipal;
-import io.sluicemq.api.connection.ConnectionLogger;
-import io.sluicemq.api.connection.DeferredSettlementQueue;
-import io.sluicemq.api.connection.OutputFlushListener;
-import io.sluicemq.api.connection.OutputFlushNotifier;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
@@ -27,12 +16,16 @@ import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.TerminusResolver;
-import java.util.ArrayList;
+import io.sluicemq.protocol.common.connection.ConnectionLimits;
+import io.sluicemq.protocol.common.connection.ConnectionLogger;
+import io.sluicemq.protocol.common.connection.ProtocolConnection;
+import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Function;
 import org.apache.qpid.protonj2.buffer.ProtonBuffer;
 import org.apache.qpid.protonj2.types.Symbol;
@@ -44,24 +37,9 @@ import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Open;
 import org.apache.qpid.protonj2.types.transport.Performative;
 
-/**
- * An AMQP 1.0 connection (part 2, §2.4). Dispatches frames to sessions and holds the state they share.
- *
- * <p>Invariants: nothing is written after {@link Phase#CLOSED}; the broker session is closed exactly once, after every
- * AMQP session has released its resources.
- */
+/** An AMQP 1.0 connection (part 2, §2.4). Dispatches frames to sessions and holds the state they share. */
 @LoopOwned
-final class Amqp10Connection implements ProtocolEngine, SessionListener {
-
-    private enum Phase {
-        HANDSHAKE,
-        RUNNING,
-        /** The broker sends its own close once all resources are released. */
-        CLOSE_RECEIVED,
-        CLOSE_SENT,
-        /** Nothing more is read or written. */
-        CLOSED
-    }
+final class Amqp10Connection extends ProtocolConnection {
 
     /** Memory limit for a connection's links: enough for about 30,000 small links. */
     private static final long MAX_LINK_BYTES = 32 << 20;
@@ -69,29 +47,17 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     /** The product name reported by Qpid JMS (checked up to version 2.7). */
     private static final String QPID_JMS = "QpidJMS";
 
-    private final TransportConnection transport;
-    private final Loop loop;
     private final Amqp10Options options;
     private final ResumableLinkRegistry links;
     private final Amqp10FrameReader frames;
     private final PerformativeCodec performatives = new PerformativeCodec();
     private final ConnectionHandshake handshake;
-    private final OutputFlushNotifier windows;
-    private final DeferredSettlementQueue lateSettlements;
-    private final ConnectionLogger log;
-    private final LinkOutputScheduler output;
-    private final CrossLoopReadThrottle readThrottle;
     private final SuspendedProducerLinks suspendedLinks = new SuspendedProducerLinks(this);
     private final DetachedTermini detachedTermini = new DetachedTermini(this);
-    private final AlarmReadThrottle alarmThrottle = new AlarmReadThrottle(this);
     private final LargeTransferTracker largeMessages = new LargeTransferTracker(this);
     private final LinkNameIndex linkNames = new LinkNameIndex();
     private final Amqp10MessageParser reader = new Amqp10MessageParser();
 
-    private Phase phase = Phase.HANDSHAKE;
-    private Loop.Timer timeout;
-    private IdleTimeoutMonitor idleMonitor;
-    private BrokerSession client;
     private PeerLinkInitiator initiator;
     private String container;
     private boolean treatsRollbackAsInDoubt;
@@ -100,18 +66,11 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     private long peerFrameMax = Amqp10FrameReader.MIN_MAX_FRAME_SIZE;
     /** Indexed by the peer's channel number. */
     private Amqp10Session[] sessions = {};
-    private int unreleasedSessions;
     private int peerChannelMax;
     private PostponedBegin postponed;
-    private boolean releasing;
-    private boolean clientClosing;
-    private boolean resourcesLow;
-    private String alarmReason = "";
-    private Map<String, Object> remoteProperties = Map.of();
     /** The number of performatives in the current input batch. */
     private int commands;
 
-    private int readPauses;
     private long partialBytes;
     private long linkBytes;
 
@@ -120,37 +79,23 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
 
     Amqp10Connection(
             TransportConnection transport, Amqp10Options options, ResumableLinkRegistry links, ConnectionLogger log,
+            ConnectionLimits limits,
             Function<Amqp10Connection, ConnectionHandshake> handshakes) {
-        this.transport = transport;
-        this.loop = transport.loop();
+        super(transport, log, limits);
         this.options = options;
         this.links = links;
-        this.log = log;
         this.frames = new Amqp10FrameReader(Amqp10Handshake.FRAME_MAX);
         this.handshake = handshakes.apply(this);
-        this.windows = new OutputFlushNotifier(transport);
-        this.lateSettlements = new DeferredSettlementQueue(loop, this::closeClientWhenReleased);
-        this.output = new LinkOutputScheduler(transport);
-        this.readThrottle = new CrossLoopReadThrottle(this);
-        this.timeout = loop.schedule(options.handshakeTimeout().toNanos(), this::onHandshakeTimeout);
     }
 
     // ---- state shared with sessions and links
 
-    Loop loop() {
-        return loop;
-    }
-
     BrokerSession client() {
-        return client;
+        return session();
     }
 
     Amqp10Options options() {
         return options;
-    }
-
-    ConnectionLogger log() {
-        return log;
     }
 
     TerminusResolver termini() {
@@ -163,10 +108,6 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
 
     LinkNameIndex linkNames() {
         return linkNames;
-    }
-
-    LinkOutputScheduler output() {
-        return output;
     }
 
     PerformativeCodec performatives() {
@@ -195,34 +136,13 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         return Math.min(peerChannelMax, options.channelMax());
     }
 
-    String alarmReason() {
-        return alarmReason;
-    }
-
     int peerFrameMax() {
         return (int) Math.min(peerFrameMax, options.frameMax());
-    }
-
-    /** Whether the connection is open and neither side has begun to close it. */
-    boolean running() {
-        return phase == Phase.RUNNING;
     }
 
     /** Returns whether the client treats a commit rejected with {@code amqp:transaction:rollback} as in doubt. */
     boolean treatsRollbackAsInDoubt() {
         return treatsRollbackAsInDoubt;
-    }
-
-    boolean resourcesLow() {
-        return resourcesLow;
-    }
-
-    /** Returns the output buffer. The caller must write complete frames to it immediately. */
-    ByteBuf out() {
-        if (idleMonitor != null) {
-            idleMonitor.onWrite();
-        }
-        return transport.out();
     }
 
     /** Writes a performative without payload. Closes the connection if it exceeds the peer's frame size (§2.8.15). */
@@ -243,37 +163,22 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     // ---- input
 
     @Override
-    public void input(ByteBuf in) {
-        if (idleMonitor != null) {
-            idleMonitor.onRead();
-        }
-        while (readPauses == 0 && in.isReadable()) {
-            if (phase == Phase.CLOSED) {
-                in.skipBytes(in.readableBytes());
-                return;
-            }
-            if (handshake.awaitsHeader()) {
-                handshake.header(in);
-                if (handshake.awaitsHeader()) {
-                    return;
-                }
-                continue;
-            }
-            int previous = in.readerIndex();
+    protected int decode(ByteBuf in) {
+        commands = 0;
+        int previous = -1;
+        while (canRead() && in.isReadable() && in.readerIndex() != previous) {
+            previous = in.readerIndex();
             try {
-                frames.read(in, this::frame);
+                if (handshake.awaitsHeader()) {
+                    handshake.header(in);
+                } else {
+                    frames.read(in, this::frame);
+                }
             } catch (Amqp10Exception e) {
                 fail(e);
             }
-            if (in.readerIndex() == previous) {
-                break; // incomplete frame
-            }
         }
-        transport.onCommandsRead(commands);
-        commands = 0;
-        if (client != null && phase == Phase.RUNNING) {
-            readThrottle.check(client);
-        }
+        return commands;
     }
 
     private boolean frame(int type, int channel, ProtonBuffer body) throws Amqp10Exception {
@@ -284,7 +189,7 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
             }
             handshake.sasl(performatives.readSasl(body));
             // After the SASL outcome, the stream restarts with a protocol header.
-            return readPauses == 0 && !handshake.awaitsHeader() && phase != Phase.CLOSED;
+            return canRead() && !handshake.awaitsHeader();
         }
         if (type != Amqp10FrameReader.TYPE_AMQP) {
             throw Amqp10Exception.connection(ConnectionError.FRAMING_ERROR, "unexpected frame type " + type);
@@ -293,11 +198,11 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
             commands++;
             performative(channel, performatives.read(body), body);
         }
-        return readPauses == 0 && phase != Phase.CLOSED;
+        return canRead();
     }
 
     private void performative(int channel, Performative performative, ProtonBuffer payload) throws Amqp10Exception {
-        switch (phase) {
+        switch (phase()) {
             case HANDSHAKE -> {
                 if (performative instanceof Open open) {
                     handshake.open(open);
@@ -312,7 +217,7 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
                 switch (performative) {
                     case Close close -> {
                         if (close.getError() != null && initiator == null) {
-                            log.log(LogEvent.CLIENT_CLOSED_WITH_ERROR, "Client closed the connection with error {}",
+                            log().log(LogEvent.CLIENT_CLOSED_WITH_ERROR, "Client closed the connection with error {}",
                                     close.getError());
                         }
                         onRemoteClose(close);
@@ -330,12 +235,12 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
                     }
                 }
             }
-            case CLOSE_SENT -> {
+            case CLOSING_BY_BROKER -> {
                 if (performative instanceof Close) {
                     close();
                 }
             }
-            case CLOSE_RECEIVED, CLOSED -> {}
+            case CLOSING_BY_PEER, CLOSED -> {}
         }
     }
 
@@ -350,28 +255,23 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         frames.maxFrameBytes(maxBytes);
     }
 
-    void authenticated() {
-        transport.authenticated();
-    }
-
     /** Called once the client is connected to its virtual host. */
     void opened(BrokerSession connected, Open remoteOpen, TerminusResolver resolver) {
-        client = connected;
+        if (!open(connected)) {
+            return;
+        }
         container = remoteOpen.getContainerId();
         treatsRollbackAsInDoubt = Amqp10Handshake.product(remoteOpen).equals(QPID_JMS);
-        remoteProperties = clientProperties(remoteOpen);
+        report().setClientProperties(clientProperties(remoteOpen));
         termini = resolver;
         transactions = new Amqp10TransactionRegistry(this);
-        timeout.cancel();
-        phase = Phase.RUNNING;
-        log.onOpened();
         if (remoteOpen.hasMaxFrameSize()) {
             peerFrameMax = Math.max(Amqp10FrameReader.MIN_MAX_FRAME_SIZE, remoteOpen.getMaxFrameSize());
         }
         peerChannelMax = remoteOpen.hasChannelMax() ? remoteOpen.getChannelMax() : options.channelMax();
         long remoteIdleMillis = remoteOpen.hasIdleTimeout() ? remoteOpen.getIdleTimeout() : 0;
-        idleMonitor =
-                new IdleTimeoutMonitor(loop, options.idleTimeout().toMillis(), remoteIdleMillis, new IdleListener());
+        idle().start(options.idleTimeout().toMillis(), remoteIdleMillis / 2); // §2.4.5
+        report().setTuning(channelMax(), peerFrameMax(), (int) options.idleTimeout().toSeconds());
         if (initiator != null) {
             initiator.onOpened(remoteOpen);
         }
@@ -387,30 +287,13 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     }
 
     @Override
-    public ConnectionDetails details() {
-        List<ConnectionDetails.Channel> all = new ArrayList<>();
-        ConnectionDetails.State state =
-                phase == Phase.RUNNING ? ConnectionDetails.State.RUNNING : ConnectionDetails.State.CLOSING;
-        String reason = "";
-        for (Amqp10Session session : sessions) {
-            if (session != null) {
-                ConnectionDetails.Channel details = session.details();
-                all.add(details);
-                if (reason.isEmpty() && !details.blockedOn().isEmpty()) {
-                    reason = details.blockedOn();
-                    state = state.mostSevere(ConnectionDetails.State.FLOW);
-                }
-                if (resourcesLow && details.links().stream().anyMatch(link -> link.role().equals("producer"))) {
-                    reason = alarmReason;
-                    state = state.mostSevere(ConnectionDetails.State.BLOCKED);
-                }
-            }
-        }
-        int idleSeconds = (int) options.idleTimeout().toSeconds();
-        return new ConnectionDetails(
-                transport.peer().address(), state, reason, transport.receivedBytes(), transport.sentBytes(),
-                remoteProperties,
-                channelMax(), peerFrameMax(), idleSeconds, all);
+    protected List<Amqp10Session> channels() {
+        return Arrays.stream(sessions).filter(Objects::nonNull).toList();
+    }
+
+    @Override
+    protected boolean hasProducers() {
+        return channels().stream().anyMatch(Amqp10Session::hasProducers);
     }
 
     /** Set before the virtual host is opened, because an error response must also fit the peer's frame size. */
@@ -443,13 +326,13 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
             }
             // The peer's end freed the channel (§2.5.5), but the broker must send its own end first.
             postponed = new PostponedBegin(channel, begin);
-            pauseReading();
+            pauses().add(Reason.PARKED);
             return;
         }
         if (begin.hasRemoteChannel() && (initiator == null || !initiator.awaits(begin))) {
             throw Amqp10Exception.connection(AmqpError.NOT_ALLOWED, "unexpected remote-channel in begin frame");
         }
-        BrokerError refusal = client.openChannel();
+        BrokerError refusal = admitChannel();
         if (refusal != null) {
             Amqp10Error error = Amqp10Error.of(refusal);
             throw Amqp10Exception.connection(error.condition(), error.description());
@@ -461,7 +344,6 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         int localChannel = initiator == null ? channel : initiator.localChannel(begin);
         Amqp10Session session = new Amqp10Session(this, localChannel, channel, begin);
         sessions[channel] = session;
-        unreleasedSessions++;
         session.open();
     }
 
@@ -475,27 +357,21 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         if (postponed != null && postponed.channel() == session.remoteChannel()) {
             PostponedBegin next = postponed;
             postponed = null;
-            if (phase == Phase.RUNNING) {
+            if (running()) {
                 try {
                     begin(next.channel(), next.begin());
                 } catch (Amqp10Exception e) {
                     fail(e);
                 }
             }
-            resumeReading();
+            pauses().remove(Reason.PARKED);
         }
-    }
-
-    void onSessionReleased() {
-        unreleasedSessions--;
-        client.onChannelsChanged(-1);
-        closeClientWhenReleased();
     }
 
     // ---- memory accounting
 
     boolean tryReserveLinkBytes(int bytes) {
-        if (linkBytes + bytes > MAX_LINK_BYTES || client.connectionMemory().reserve(bytes) != null) {
+        if (linkBytes + bytes > MAX_LINK_BYTES || client().connectionMemory().reserve(bytes) != null) {
             return false;
         }
         linkBytes += bytes;
@@ -513,7 +389,7 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
 
     /** Accounts for state that outlives a link, without checking the limit. */
     void addLinkBytes(int bytes) {
-        client.connectionMemory().adjust(bytes);
+        client().connectionMemory().adjust(bytes);
         linkBytes += bytes;
     }
 
@@ -521,28 +397,16 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
         addLinkBytes(-bytes);
     }
 
-    AlarmReadThrottle alarmThrottle() {
-        return alarmThrottle;
-    }
-
-    boolean hasConsumers() {
-        return Arrays.stream(sessions).anyMatch(session -> session != null && session.hasConsumers());
-    }
-
-    void onPublished() {
-        readThrottle.onPublished();
-    }
-
     /** Adjusts the memory used by incomplete messages; the delta may be negative. */
     void addPartialBytes(long deltaBytes) {
         partialBytes += deltaBytes;
-        client.addBufferedBytes(deltaBytes);
+        client().addBufferedBytes(deltaBytes);
     }
 
     /** Adjusts the memory used by other state, such as messages awaiting address lookup and uncommitted outcomes. */
     void addMemoryBytes(long deltaBytes) {
-        if (!clientClosing) {
-            client.addBufferedBytes(deltaBytes);
+        if (hasSession()) {
+            client().addBufferedBytes(deltaBytes);
         }
     }
 
@@ -564,126 +428,38 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     }
 
     void discardSuspended(Amqp10Link link) {
-        links.discard(loop, key(link));
+        links.discard(loop(), key(link));
     }
 
     /** Returns the broker-wide identity of a link. */
     LinkNameClaim.Key key(Amqp10Link link) {
-        return new LinkNameClaim.Key(client.virtualHost(), user().name(), container, link.name(), link.fromPeer());
+        return new LinkNameClaim.Key(client().virtualHost(), user().name(), container, link.name(), link.fromPeer());
     }
 
     DetachedTermini detachedTermini() {
         return detachedTermini;
     }
 
-    boolean readingPaused() {
-        return !transport.isReading();
-    }
-
-    /** Pauses nest: each call needs one matching {@link #resumeReading}. */
-    void pauseReading() {
-        if (readPauses++ == 0) {
-            transport.pauseReading();
-        }
-    }
-
-    void resumeReading() {
-        if (--readPauses == 0 && phase != Phase.CLOSED) {
-            transport.resumeReading();
-        }
-    }
-
-    @Override
-    public void onYield(boolean yielding) {
-        if (yielding) {
-            pauseReading();
-        } else {
-            resumeReading();
-        }
-    }
-
-    @Override
-    public void onResourceAlarm(String reason) {
-        resourcesLow = true;
-        alarmReason = reason;
-    }
-
-    @Override
-    public void onResourceAlarmCleared() {
-        resourcesLow = false;
-        alarmReason = "";
-        alarmThrottle.onAlarmCleared();
-        for (Amqp10Session session : sessions.clone()) {
-            if (session != null) {
-                session.replenishCredit();
-            }
-        }
-    }
-
-    // ---- deliveries
-
-    /** Releases a consumer's buffered bytes from its window once they are flushed. */
-    void releaseWindowOnFlush(OutputFlushListener owner) {
-        windows.register(owner);
-    }
-
-    @Override
-    public void flushed() {
-        resumeOutput();
-    }
-
-    @Override
-    public void writabilityChanged() {
-        resumeOutput();
-    }
-
-    private void resumeOutput() {
-        // Release first: a large message may keep the socket full long after other links have sent their bytes.
-        windows.notifyFlushed();
-        if (phase == Phase.RUNNING) {
-            output.pump();
-        }
-        windows.notifyFlushed();
-    }
-
-    /** Settles a delivery that the client never saw. */
-    void settleLater(Delivery delivery, Outcome outcome) {
-        lateSettlements.add(delivery, outcome);
-    }
-
     // ---- timeouts
 
-    private final class IdleListener implements IdleTimeoutMonitor.Listener {
-        @Override
-        public void sendEmptyFrame() {
-            if (transport.isWritable() && phase != Phase.CLOSED && phase != Phase.CLOSE_SENT) {
-                Amqp10FrameWriter.empty(out());
-            }
-        }
-
-        @Override
-        public void onIdleTimeout() {
-            log.log(LogEvent.IDLE_TIMEOUT, "Idle timeout: no data from the client for {} ms",
-                    options.idleTimeout().toMillis());
-            recordError(new ErrorCondition(ConnectionError.CONNECTION_FORCED, "idle timeout: the peer sends no data"));
-            fail(Amqp10Exception.connection(AmqpError.RESOURCE_LIMIT_EXCEEDED, "connection idle timeout expired"));
-        }
-
-        @Override
-        public boolean readingPaused() {
-            return !transport.isReading();
+    @Override
+    protected void sendHeartbeat() {
+        if (phase() != Phase.CLOSING_BY_BROKER) {
+            Amqp10FrameWriter.empty(out());
         }
     }
 
-    private void onHandshakeTimeout() {
+    @Override
+    protected void onIdleTimeout() {
+        log().log(LogEvent.IDLE_TIMEOUT, "Idle timeout: no data from the client for {} ms", idle().timeoutMillis());
+        recordError(new ErrorCondition(ConnectionError.CONNECTION_FORCED, "idle timeout: the peer sends no data"));
+        fail(Amqp10Exception.connection(AmqpError.RESOURCE_LIMIT_EXCEEDED, "connection idle timeout expired"));
+    }
+
+    @Override
+    protected void onHandshakeTimeout() {
         recordError(new ErrorCondition(ConnectionError.CONNECTION_FORCED, "AMQP handshake timeout"));
-        log.log(LogEvent.HANDSHAKE_TIMEOUT, "Handshake timeout after {} s", options.handshakeTimeout().toSeconds());
-        abort();
-    }
-
-    private void onCloseTimeout() {
-        log.debug("Close timeout: no response from the client in {} s", options.closeTimeout().toSeconds());
-        abort();
+        super.onHandshakeTimeout();
     }
 
     // ---- shutdown
@@ -691,25 +467,25 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     /** Closes the connection because of a client error. */
     void fail(Amqp10Exception fault) {
         recordError(fault.error());
-        switch (phase) {
+        switch (phase()) {
             case HANDSHAKE -> {
-                log.log(LogEvent.CONNECTION_ERROR,
+                log().log(LogEvent.CONNECTION_ERROR,
                         "Handshake failed with error {}: {}", fault.condition(), fault.getMessage());
                 handshake.refuse(fault.error());
             }
             case RUNNING -> {
-                log.log(LogEvent.CONNECTION_ERROR, "Connection error {}: {}", fault.condition(), fault.getMessage());
+                log().log(LogEvent.CONNECTION_ERROR, "Connection error {}: {}", fault.condition(), fault.getMessage());
                 closeWith(fault.error());
             }
-            case CLOSE_RECEIVED -> {
+            case CLOSING_BY_PEER -> {
                 // The peer has already sent its close, so there is no response to wait for.
-                log.log(LogEvent.CONNECTION_ERROR,
+                log().log(LogEvent.CONNECTION_ERROR,
                         "Connection error {} after the client's close frame: {}", fault.condition(),
                         fault.getMessage());
                 write(0, new Close().setError(fault.error()));
                 close();
             }
-            case CLOSE_SENT -> close();
+            case CLOSING_BY_BROKER -> close();
             case CLOSED -> {}
         }
     }
@@ -723,12 +499,8 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     /** @param error null for an orderly close */
     void closeWith(ErrorCondition error) {
         recordError(error);
-        timeout.cancel();
         write(0, new Close().setError(error));
-        phase = Phase.CLOSE_SENT;
-        handshake.stop();
-        timeout = loop.schedule(options.closeTimeout().toNanos(), this::onCloseTimeout);
-        release();
+        awaitCloseResponse();
         Symbol condition = error == null ? null : error.getCondition();
         if (condition == ConnectionError.FRAMING_ERROR || condition == AmqpError.DECODE_ERROR) {
             // Frame boundaries can no longer be trusted.
@@ -739,111 +511,41 @@ final class Amqp10Connection implements ProtocolEngine, SessionListener {
     /** Handles the client's close (§2.4.3). The response is sent after its exclusive resources are deleted. */
     private void onRemoteClose(Close close) {
         recordError(close.getError());
-        timeout.cancel();
-        phase = Phase.CLOSE_RECEIVED;
-        handshake.stop();
-        release();
-    }
-
-    /** Stops writing and closes the socket after flushing pending output. */
-    void close() {
-        markClosed();
-        transport.close();
-        release();
-    }
-
-    private void abort() {
-        markClosed();
-        transport.abort();
-        release();
+        onPeerClose();
     }
 
     @Override
-    public void closed() {
-        markClosed();
-        release();
-    }
-
-    private void markClosed() {
-        phase = Phase.CLOSED;
+    protected void onClosing() {
         handshake.stop();
-        timeout.cancel();
-        if (idleMonitor != null) {
-            idleMonitor.stop();
-        }
     }
 
-    private void release() {
-        if (releasing) {
-            return;
-        }
-        releasing = true;
-        output.stop();
+    @Override
+    protected void releaseChannels() {
         if (initiator != null) {
-            initiator.release(transport.failure(), this::closeClientWhenReleased);
+            beginCleanup();
+            initiator.release(transport().failure(), this::endCleanup);
         }
-        boolean orderly = phase == Phase.CLOSE_RECEIVED;
-        // Stop all sessions before releasing any, so that requeued messages are not dispatched to a sibling session.
-        Amqp10Session[] stopped = Arrays.stream(sessions).filter(each -> each != null && each.stop()).toArray(
-                Amqp10Session[]::new);
-        if (client != null) {
-            client.abortBlockedPublishes();
-            transactions.end();
-        }
-        for (Amqp10Session session : stopped) {
-            session.release(orderly);
-        }
-        closeClientWhenReleased();
-    }
-
-    private void closeClientWhenReleased() {
-        if (!releasing || clientClosing || unreleasedSessions > 0 || !lateSettlements.isEmpty()
-                || (initiator != null && !initiator.isReleased())) {
-            return;
-        }
-        clientClosing = true;
-        if (client == null) {
-            clientClosed();
-            return;
-        }
-        termini.close();
-        client.close(new Callback<>() {
-            @Override
-            public void onSuccess(Void result) {
-                clientClosed();
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {
-                clientClosed();
-            }
-        });
-    }
-
-    private void clientClosed() {
-        if (phase == Phase.CLOSE_RECEIVED) {
-            write(0, new Close());
-            markClosed();
-            transport.close();
-        }
+        super.releaseChannels();
     }
 
     @Override
-    public void shutdown(String reason) {
-        forceClose(reason);
+    protected void onChannelsStopped() {
+        transactions.end();
     }
 
     @Override
-    public void onCloseRequested(String reason) {
-        forceClose(reason);
+    protected void sendCloseResponse() {
+        write(0, new Close());
     }
 
-    /** Closes the connection on the broker's initiative (§2.8.16, connection-forced). */
-    private void forceClose(String reason) {
-        switch (phase) {
-            case RUNNING -> closeWith(new ErrorCondition(ConnectionError.CONNECTION_FORCED, reason));
-            case HANDSHAKE -> close();
-            case CLOSE_RECEIVED, CLOSE_SENT, CLOSED -> {}
-        }
+    /** Transfers are written frame by frame, so the close frame does not wait behind a large message. */
+    @Override
+    public void onOutputStalled(String reason) {
+        onCloseRequested(reason);
+    }
+
+    @Override
+    protected void closeForced(String reason) {
+        closeWith(new ErrorCondition(ConnectionError.CONNECTION_FORCED, reason));
     }
 }

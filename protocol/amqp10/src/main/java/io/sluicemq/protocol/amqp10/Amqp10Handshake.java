@@ -4,10 +4,6 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.Callback;
-import io.sluicemq.api.SaslExchange;
-import io.sluicemq.api.SaslStep;
 import io.sluicemq.api.TransportConnection;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.LoopOwned;
@@ -16,12 +12,12 @@ import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.TerminusResolver;
+import io.sluicemq.protocol.common.connection.LoginSequence;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
 import org.apache.qpid.protonj2.buffer.ProtonBuffer;
 import org.apache.qpid.protonj2.buffer.impl.ProtonByteArrayBufferAllocator;
 import org.apache.qpid.protonj2.types.Symbol;
@@ -79,13 +75,10 @@ final class Amqp10Handshake implements ConnectionHandshake {
 
     private final Amqp10Connection connection;
     private final TransportConnection transport;
-    private final Broker broker;
-    private final Authenticator authenticator;
+    private final LoginSequence login;
     private final Amqp10Options options;
     private final PeerConnection.Acceptor acceptor;
     private Step step = Step.HEADER;
-    private SaslExchange exchange;
-    private UserPrincipal user;
     private boolean headerSent;
     private boolean openSent;
 
@@ -95,14 +88,13 @@ final class Amqp10Handshake implements ConnectionHandshake {
         this.acceptor = acceptor;
         this.connection = connection;
         this.transport = transport;
-        this.broker = broker;
-        this.authenticator = authenticator;
+        this.login = new LoginSequence(connection, broker, authenticator);
         this.options = options;
     }
 
     @Override
     public UserPrincipal user() {
-        return user;
+        return login.isAuthenticated() ? login.user() : null;
     }
 
     @Override
@@ -147,11 +139,11 @@ final class Amqp10Handshake implements ConnectionHandshake {
             step = Step.OPENING;
         } else
             if (found == Amqp10ProtocolHeader.AMQP
-                    && authenticator.mechanisms(transport.peer()).contains("ANONYMOUS")) {
+                    && login.mechanisms().contains("ANONYMOUS")) {
                         in.skipBytes(Amqp10ProtocolHeader.LENGTH);
                         sendHeader();
-                        exchange = authenticator.begin("ANONYMOUS", transport.peer(), transport.loop());
-                        authenticate(new byte[0], Step.OPENING, error -> refuse(Amqp10Error.of(error)));
+                        step = Step.AUTHENTICATING;
+            login.begin("ANONYMOUS", new byte[0], new SaslListener());
                     } else {
                         in.skipBytes(in.readableBytes());
                         connection.out()
@@ -168,7 +160,7 @@ final class Amqp10Handshake implements ConnectionHandshake {
     // ---- SASL
 
     private SaslMechanisms mechanisms() {
-        Symbol[] offered = authenticator.mechanisms(transport.peer()).stream()
+        Symbol[] offered = login.mechanisms().stream()
                 .filter(name -> !name.equals("AMQPLAIN"))
                 .map(Symbol::valueOf)
                 .toArray(Symbol[]::new);
@@ -179,13 +171,14 @@ final class Amqp10Handshake implements ConnectionHandshake {
     public void sasl(SaslPerformative performative) throws Amqp10Exception {
         switch (performative) {
             case SaslInit init when step == Step.SASL_INIT -> {
-                exchange = authenticator.begin(init.getMechanism().toString(), transport.peer(), transport.loop());
-                authenticate(init.getInitialResponse() == null ? null : bytes(init.getInitialResponse()),
-                        Step.AMQP_HEADER,
-                        error -> onLoginFailed());
+                step = Step.AUTHENTICATING;
+                byte[] response = init.getInitialResponse() == null ? null : bytes(init.getInitialResponse());
+                login.begin(init.getMechanism().toString(), response, new SaslListener());
             }
-            case SaslResponse response when step == Step.SASL_RESPONSE ->
-                authenticate(bytes(response.getResponse()), Step.AMQP_HEADER, error -> onLoginFailed());
+            case SaslResponse response when step == Step.SASL_RESPONSE -> {
+                step = Step.AUTHENTICATING;
+                login.respond(bytes(response.getResponse()));
+            }
             default -> throw Amqp10Exception.connection(AmqpError.ILLEGAL_STATE, "SASL frame received out of sequence");
         }
     }
@@ -199,39 +192,46 @@ final class Amqp10Handshake implements ConnectionHandshake {
         return copy;
     }
 
-    private void authenticate(byte[] response, Step next, Consumer<BrokerError> refused) {
-        step = Step.AUTHENTICATING;
-        exchange.respond(response, pausingCallback(Step.AUTHENTICATING, outcome -> {
-            switch (outcome) {
-                case SaslStep.Challenge challenge -> {
-                    connection.performatives().writeSasl(
-                            connection.out(), new SaslChallenge().setChallenge(wrap(challenge.data())));
-                    step = Step.SASL_RESPONSE;
+    /** A client that skips SASL has already exchanged the AMQP headers, and receives no SASL outcome. */
+    private final class SaslListener implements LoginSequence.Listener {
+
+        @Override
+        public boolean outcomeCarriesData() {
+            return true;
+        }
+
+        @Override
+        public void onChallenge(byte[] challenge) {
+            connection.performatives().writeSasl(connection.out(), new SaslChallenge().setChallenge(wrap(challenge)));
+            step = Step.SASL_RESPONSE;
+        }
+
+        @Override
+        public void onAuthenticated(byte[] additionalData) {
+            if (!headerSent) {
+                SaslOutcome frame = new SaslOutcome().setCode(SaslCode.OK);
+                if (additionalData != null) {
+                    frame.setAdditionalData(wrap(additionalData));
                 }
-                case SaslStep.Success success -> {
-                    user = success.user();
-                    connection.authenticated();
-                    if (next == Step.AMQP_HEADER) {
-                        SaslOutcome frame = new SaslOutcome().setCode(SaslCode.OK);
-                        if (success.additionalData() != null) {
-                            frame.setAdditionalData(wrap(success.additionalData()));
-                        }
-                        connection.performatives().writeSasl(connection.out(), frame);
-                    }
-                    connection.setMaxFrameBytes(options.frameMax());
-                    step = next;
-                }
+                connection.performatives().writeSasl(connection.out(), frame);
             }
-        }, late -> {}, refused));
+            connection.setMaxFrameBytes(options.frameMax());
+            step = headerSent ? Step.OPENING : Step.AMQP_HEADER;
+        }
+
+        @Override
+        public void onRefused(BrokerError error) {
+            if (headerSent) {
+                refuse(Amqp10Error.of(error));
+            } else {
+                connection.performatives().writeSasl(connection.out(), new SaslOutcome().setCode(SaslCode.AUTH));
+                connection.close();
+            }
+        }
     }
 
     static ProtonBuffer wrap(byte[] bytes) {
         return ProtonByteArrayBufferAllocator.wrapped(bytes);
-    }
-
-    private void onLoginFailed() {
-        connection.performatives().writeSasl(connection.out(), new SaslOutcome().setCode(SaslCode.AUTH));
-        connection.close();
     }
 
     // ---- open
@@ -243,30 +243,23 @@ final class Amqp10Handshake implements ConnectionHandshake {
             throw Amqp10Exception.connection(AmqpError.ILLEGAL_STATE, "duplicate open frame");
         }
         negotiate(connection, open);
-        PeerConnection.Handler peer = acceptor.accept(open, user, transport);
+        PeerConnection.Handler peer = acceptor.accept(open, login.user(), transport);
         step = Step.CONNECTING;
         boolean sole = has(open.getDesiredCapabilities(), SOLE_CONNECTION);
         Broker.SessionSpec spec = new Broker.SessionSpec(
-                virtualHost(open.getHostname()), user, transport.name() + " " + open.getContainerId(),
+                virtualHost(open.getHostname()), login.user(), transport.name() + " " + open.getContainerId(),
                 Amqp10Protocol.NAME,
                 product(open), open.getContainerId(), sole, connection);
-        broker.connect(
-                spec,
-                transport.loop(),
-                this.<BrokerSession>pausingCallback(
-                        Step.CONNECTING,
-                        client -> {
-                            step = Step.DONE;
-                            if (peer != null) {
-                                connection.setPeerHandler(peer);
-                            }
-                            sendOpen(open, peer == null ? rabbitMqProperties(open) : peer.onSession(client));
-                            connection.opened(
-                                    client, open,
-                                    new TerminusResolver(client, open.getContainerId(), options.termini()));
-                        },
-                        client -> client.close(ignored()),
-                        this::connectRefused));
+        login.connect(spec, client -> {
+            step = Step.DONE;
+            if (peer != null) {
+                connection.setPeerHandler(peer);
+            }
+            sendOpen(open, peer == null ? rabbitMqProperties(open) : peer.onSession(client));
+            connection.opened(
+                    client, open,
+                    new TerminusResolver(client, open.getContainerId(), options.termini()));
+        }, this::connectRefused);
     }
 
     /** Validates the peer's open frame and applies its frame size. */
@@ -290,18 +283,6 @@ final class Amqp10Handshake implements ConnectionHandshake {
                     AmqpError.NOT_ALLOWED,
                     "idle-time-out " + open.getIdleTimeout() + " ms is below the minimum of " + MIN_IDLE_MILLIS);
         }
-    }
-
-    static Callback<Void> ignored() {
-        return new Callback<>() {
-            @Override
-            public void onSuccess(Void result) {
-                // The connection is already closed.
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {}
-        };
     }
 
     /** Accepts RabbitMQ's {@code vhost:name} or a virtual host name. Any other hostname selects the default. */
@@ -404,26 +385,5 @@ final class Amqp10Handshake implements ConnectionHandshake {
             connection.write(0, new Close().setError(error));
         }
         connection.close();
-    }
-
-    /** Pauses reading until the callback fires. The result goes to {@code late} if the step has changed by then. */
-    private <T> Callback<T> pausingCallback(Step expected, Consumer<T> done, Consumer<T> late,
-            Consumer<BrokerError> failed) {
-        connection.pauseReading();
-        return new Callback<>() {
-            @Override
-            public void onSuccess(T result) {
-                (step == expected ? done : late).accept(result);
-                connection.resumeReading();
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {
-                if (step == expected) {
-                    failed.accept(error);
-                }
-                connection.resumeReading();
-            }
-        };
     }
 }

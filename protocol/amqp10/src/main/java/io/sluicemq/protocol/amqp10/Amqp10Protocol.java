@@ -6,9 +6,10 @@ import io.sluicemq.api.Broker;
 import io.sluicemq.api.Protocol;
 import io.sluicemq.api.ProtocolEngine;
 import io.sluicemq.api.TransportConnection;
-import io.sluicemq.api.connection.ConnectionLogger;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
+import io.sluicemq.protocol.common.connection.ConnectionLimits;
+import io.sluicemq.protocol.common.connection.ConnectionLogger;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,6 +24,7 @@ public final class Amqp10Protocol implements Protocol {
     private final Broker broker;
     private final Authenticator authenticator;
     private final Amqp10Options options;
+    private final ConnectionLimits limits;
     private final ResumableLinkRegistry links;
     private final PeerConnection.Acceptor acceptor;
     /** Rate-limits log lines caused by peers that have not completed the handshake. */
@@ -49,6 +51,12 @@ public final class Amqp10Protocol implements Protocol {
         this.broker = broker;
         this.authenticator = authenticator;
         this.options = options;
+        this.limits = new ConnectionLimits(
+                options.handshakeTimeout(),
+                options.closeTimeout(),
+                options.maxMessageBytes(),
+                ConnectionLimits.DEFAULT_MAX_PARKED_BYTES,
+                new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)));
         this.links = links;
     }
 
@@ -69,7 +77,7 @@ public final class Amqp10Protocol implements Protocol {
     @Override
     public ProtocolEngine open(TransportConnection transport) {
         ConnectionLogger log = new ConnectionLogger(transport.loop(), transport.name(), handshakeLogLimiter, LOG);
-        return new Amqp10Connection(transport, options, links, log,
+        return new Amqp10Connection(transport, options, links, log, limits,
                 connection -> new Amqp10Handshake(connection, transport, broker, authenticator, options, acceptor));
     }
 
@@ -79,7 +87,7 @@ public final class Amqp10Protocol implements Protocol {
         ConnectionLogger log = new ConnectionLogger(
                 transport.loop(), transport.name(), LOG, (event, format, arguments) -> LOG.debug(format, arguments));
         Amqp10Connection connection = new Amqp10Connection(
-                transport, options, links, log, created -> new OutboundHandshake(created, broker, login, handler));
+                transport, options, links, log, limits, created -> new OutboundHandshake(created, broker, login, handler));
         connection.setPeerHandler(handler);
         connection.out().writeBytes(Amqp10ProtocolHeader.SASL_BYTES);
         return connection;

@@ -7,6 +7,10 @@ import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameWriter;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.common.connection.OutputScheduler;
+import io.sluicemq.protocol.common.connection.ProtocolChannel;
+import io.sluicemq.protocol.common.connection.ProtocolConnection;
+import io.sluicemq.protocol.common.consumer.RevokedDeliveries;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -41,7 +45,7 @@ import org.apache.qpid.protonj2.types.transport.Transfer;
  * transfers stay within the peer's window.
  */
 @LoopOwned
-final class Amqp10Session {
+final class Amqp10Session implements ProtocolChannel {
 
     static final String NO_LINK_MEMORY =
             "the connection has too many links, or limits.connection-memory is reached";
@@ -77,7 +81,7 @@ final class Amqp10Session {
     private final BitSet handles = new BitSet();
     private final UnsettledDeliveryMap<OutgoingDelivery> sent = new UnsettledDeliveryMap<>();
     private final UnsettledDeliveryMap<IncomingDelivery> received = new UnsettledDeliveryMap<>();
-    private final ArrayDeque<LinkOutputScheduler.Source> blocked = new ArrayDeque<>(0);
+    private final ArrayDeque<OutputScheduler.Source> blocked = new ArrayDeque<>(0);
     private final List<TransactionCoordinatorLink> coordinators = new ArrayList<>(0);
     private final DispositionBatcher dispositions = new DispositionBatcher(this);
 
@@ -129,7 +133,8 @@ final class Amqp10Session {
         return endError;
     }
 
-    ConnectionDetails.Channel details() {
+    @Override
+    public ConnectionDetails.Channel details() {
         List<ConnectionDetails.Link> all = new ArrayList<>();
         List<ConnectionDetails.Target> targets = new ArrayList<>();
         int consumers = 0;
@@ -395,7 +400,12 @@ final class Amqp10Session {
         windowPauses++;
     }
 
-    boolean hasConsumers() {
+    boolean hasProducers() {
+        return links.values().stream().anyMatch(ProducerLink.class::isInstance);
+    }
+
+    @Override
+    public boolean consumes() {
         return links.values().stream().anyMatch(ConsumerLink.class::isInstance);
     }
 
@@ -496,15 +506,16 @@ final class Amqp10Session {
     }
 
     /** Makes a link wait until the peer's window opens. */
-    void block(LinkOutputScheduler.Source link) {
+    void block(OutputScheduler.Source link) {
         blocked.add(link);
     }
 
-    void unblock(LinkOutputScheduler.Source link) {
+    void unblock(OutputScheduler.Source link) {
         blocked.remove(link);
     }
 
-    void replenishCredit() {
+    @Override
+    public void resume() {
         for (Amqp10Link link : List.copyOf(links.values())) {
             link.replenishCredit();
         }
@@ -551,7 +562,8 @@ final class Amqp10Session {
     }
 
     /** Stops the session without sending an end frame; returns whether the caller must call {@link #release}. */
-    boolean stop() {
+    @Override
+    public boolean stop() {
         boolean live = !releasing;
         phase = Phase.ENDED;
         stopLinks();
@@ -570,8 +582,13 @@ final class Amqp10Session {
         return all;
     }
 
+    @Override
+    public void release() {
+        release(connection.phase() == ProtocolConnection.Phase.CLOSING_BY_PEER);
+    }
+
     /** @param orderly whether the peer knows which deliveries it received */
-    void release(boolean orderly) {
+    private void release(boolean orderly) {
         releasing = true;
         blocked.clear();
         if (connection.initiator() != null) {
@@ -609,7 +626,7 @@ final class Amqp10Session {
             }
         }
         freeIfReleased();
-        connection.onSessionReleased();
+        connection.onChannelReleased();
     }
 
     private void freeIfReleased() {

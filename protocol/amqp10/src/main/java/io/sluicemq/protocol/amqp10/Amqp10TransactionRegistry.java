@@ -233,7 +233,7 @@ final class Amqp10TransactionRegistry {
             List<Retired> ofLink = retired.computeIfAbsent(sent.link(), link -> new ArrayList<>());
             ofLink.add(new Retired(retirements++, sent, outcome, state, settled));
             if (ofLink.size() == 1) {
-                sent.link().session().replenishCredit();
+                sent.link().session().resume();
             }
         }
 

@@ -7,7 +7,6 @@ import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.DeliveryConstraint;
-import io.sluicemq.api.connection.OutputFlushListener;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
@@ -18,6 +17,7 @@ import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
 import io.sluicemq.protocol.amqp10.terminus.LinkRetention;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource;
 import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
+import io.sluicemq.protocol.common.connection.OutputScheduler;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,15 +39,12 @@ import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
 /**
  * A link on which the peer receives messages (part 2, §2.6): a queue consumer limited by link credit.
  *
- * <p>Invariants: no delivery starts without credit; a link that could send is waiting either in the {@link LinkOutputScheduler} for
+ * <p>Invariants: no delivery starts without credit; a link that could send is waiting either in the {@link OutputScheduler} for
  * the socket or in its session for the transfer window.
  */
 @LoopOwned
-sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFlushListener, LinkOutputScheduler.Source
+sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputScheduler.Source
         permits PeerConsumerLink {
-
-    /** The number of bytes a link sends before yielding to other links. */
-    private static final int SLICE_BYTES = 64 * 1024;
 
     /** Limits retries when the source queue is deleted between resolving and subscribing. */
     private static final int MAX_RESOLVE_ATTEMPTS = 20;
@@ -99,7 +96,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
 
     private boolean waitsForOutput;
     private boolean waitsForWindow;
-    private long unflushedBytes;
+    private final OutputScheduler.Window window = connection().output().newWindow(this::onWritten);
 
     ConsumerLink(Amqp10Session session, Attach attach, int handle) {
         super(session, attach, handle);
@@ -389,17 +386,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
         }
         drainInFlight = true;
         drainAgain = false;
-        consumer.drain(new Callback<>() {
-            @Override
-            public void onSuccess(Void result) {
-                onDrained();
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {
-                onDrained();
-            }
-        });
+        consumer.drain(Callback.always(this::onDrained));
     }
 
     private void onDrained() {
@@ -504,7 +491,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
                 session().block(this);
                 return false;
             }
-            if (!connection().output().isWritable() || slice >= SLICE_BYTES) {
+            if (!connection().output().isWritable() || slice >= OutputScheduler.SLICE_BYTES) {
                 waitsForOutput = true;
                 return true;
             }
@@ -556,7 +543,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
             if (resumed) {
                 resuming.advance();
             } else {
-                addUnflushed(current.windowBytes());
+                window.add(current.windowBytes());
                 onSent(pending.poll(), current.isSettled());
             }
         }
@@ -596,18 +583,8 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
         outcomes.onDisposition(sent, disposition);
     }
 
-    private void addUnflushed(int bytes) {
-        if (unflushedBytes == 0) {
-            connection().releaseWindowOnFlush(this);
-        }
-        unflushedBytes += bytes;
-    }
-
-    @Override
-    public void onOutputFlushed() {
-        long bytes = unflushedBytes;
-        unflushedBytes = 0;
-        if (consumer != null && bytes > 0) {
+    private void onWritten(long bytes) {
+        if (consumer != null) {
             consumer.written(bytes);
         }
     }
@@ -724,19 +701,10 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputFl
             return;
         }
         // Cancel first, so that requeued messages are not dispatched to this consumer again.
-        consumer.cancel(new Callback<>() {
-            @Override
-            public void onSuccess(Void result) {
-                releaseDeliveries();
-                releaseTerminus();
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {
-                releaseDeliveries();
-                releaseTerminus();
-            }
-        });
+        consumer.cancel(Callback.always(() -> {
+            releaseDeliveries();
+            releaseTerminus();
+        }));
     }
 
     /** Returns whether unsettled deliveries are retained for a link that reattaches under this name. */

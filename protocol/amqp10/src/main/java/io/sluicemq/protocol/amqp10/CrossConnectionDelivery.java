@@ -6,9 +6,9 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.connection.ReloadedMessage;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.consumer.ReloadedMessage;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.message.TransferAssembler;
+import io.sluicemq.protocol.common.producer.LargeMessageReservation;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -12,9 +13,6 @@ import java.util.List;
  */
 @LoopOwned
 final class LargeTransferTracker {
-
-    /** Larger messages must reserve memory before they are fully received. */
-    static final int LARGE_BYTES = 1 << 20;
 
     /** Above this total, every incomplete message needs a reservation, and reading pauses while one waits. */
     static final int MAX_WAITING_BYTES = 4 << 20;
@@ -33,7 +31,7 @@ final class LargeTransferTracker {
 
     /** Returns whether a message needs a reservation. {@code announcedBytes} is 0 if its size is unknown. */
     boolean isLarge(long arrivedBytes, long announcedBytes) {
-        return Math.max(arrivedBytes, announcedBytes) > LARGE_BYTES || connection.partialBytes() > MAX_WAITING_BYTES;
+        return Math.max(arrivedBytes, announcedBytes) > LargeMessageReservation.THRESHOLD_BYTES || connection.partialBytes() > MAX_WAITING_BYTES;
     }
 
     /** Creates a reservation. The caller must then call {@link LargeTransferReservation#request}. */

@@ -5,6 +5,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameWriter;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.common.connection.OutputScheduler;
 import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.messaging.Target;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
@@ -15,7 +16,7 @@ import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
 
 /** The response half of a management link pair. Holds at most one response, which it sends pre-settled. */
 @LoopOwned
-final class ManagementResponseLink extends Amqp10Link implements LinkOutputScheduler.Source {
+final class ManagementResponseLink extends Amqp10Link implements OutputScheduler.Source {
 
     private final Attach remoteAttach;
     private int deliveryCount;

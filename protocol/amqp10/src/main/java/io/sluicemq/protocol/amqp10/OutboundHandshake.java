@@ -12,6 +12,7 @@ import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.TerminusResolver;
+import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
@@ -185,26 +186,26 @@ final class OutboundHandshake implements ConnectionHandshake {
     public void stop() {
         step = Step.DONE;
         if (session != null) {
-            session.close(Amqp10Handshake.ignored());
+            session.close(Callback.always(() -> {}));
             session = null;
         }
     }
 
     /** Pauses reading until the callback fires. */
     private <T> Callback<T> pausing(Consumer<T> done) {
-        connection.pauseReading();
+        connection.pauses().add(Reason.HANDSHAKE);
         return new Callback<>() {
             @Override
             public void onSuccess(T result) {
                 done.accept(result);
-                connection.resumeReading();
+                connection.pauses().remove(Reason.HANDSHAKE);
             }
 
             @Override
             public void onFailure(BrokerError error) {
                 Amqp10Error mapped = Amqp10Error.of(error);
                 connection.fail(Amqp10Exception.connection(mapped.condition(), mapped.description()));
-                connection.resumeReading();
+                connection.pauses().remove(Reason.HANDSHAKE);
             }
         };
     }

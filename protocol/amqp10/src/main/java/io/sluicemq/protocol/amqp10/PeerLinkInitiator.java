@@ -6,6 +6,7 @@ import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.peer.PeerLink;
 import io.sluicemq.protocol.amqp10.peer.PeerReceiver;
 import io.sluicemq.protocol.amqp10.peer.PeerSender;
+import io.sluicemq.protocol.common.producer.LargeMessageReservation;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -47,7 +48,6 @@ final class PeerLinkInitiator implements PeerConnection {
     private int beginningChannel = NONE;
     private String closeReason;
     private boolean refused;
-    private boolean released;
 
     PeerLinkInitiator(Amqp10Connection connection, PeerConnection.Handler handler) {
         this.connection = connection;
@@ -131,7 +131,7 @@ final class PeerLinkInitiator implements PeerConnection {
 
     /** Messages that need no memory reservation on the peer never wait for those that do. */
     PeerTransferGate transferGate(int messageBytes) {
-        return messageBytes > LargeTransferTracker.LARGE_BYTES ? largeTransfers : mediumTransfers;
+        return messageBytes > LargeMessageReservation.THRESHOLD_BYTES ? largeTransfers : mediumTransfers;
     }
 
     /** Returns the request that the attach responds to, or null if the peer initiates the link. */
@@ -184,16 +184,9 @@ final class PeerLinkInitiator implements PeerConnection {
     /** @param transportFailure null if the socket reported no error */
     void release(String transportFailure, Runnable done) {
         String fallback = Objects.requireNonNullElse(transportFailure, "the connection was closed");
-        handler.onClosed(Objects.requireNonNullElse(closeReason, fallback), refused, () -> {
-            released = true;
-            connection.loop().execute(done);
-        });
+        handler.onClosed(Objects.requireNonNullElse(closeReason, fallback), refused, () -> connection.loop().execute(done));
         while (!unsent.isEmpty()) {
             unsent.poll().handler().onEnded(null);
         }
-    }
-
-    boolean isReleased() {
-        return released;
     }
 }

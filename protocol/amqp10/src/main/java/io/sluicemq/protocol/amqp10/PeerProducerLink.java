@@ -8,7 +8,7 @@ import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
 import io.sluicemq.protocol.amqp10.peer.PeerReceiver;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
-import io.sluicemq.protocol.amqp10.terminus.PublishDestination;
+import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.apache.qpid.protonj2.types.Symbol;
@@ -75,7 +75,7 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
     @Override
     public String blockedOn() {
         String reason = super.blockedOn();
-        return !reason.isEmpty() && connection().resourcesLow() ? connection().alarmReason() : reason;
+        return !reason.isEmpty() && connection().inbound().hasAlarm() ? connection().inbound().alarm() : reason;
     }
 
     // ---- credit
@@ -88,7 +88,7 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
         int change = creditChange();
         if (change < 0) {
             credit().revoke(-change);
-        } else if (change > 0 || connection().resourcesLow()) {
+        } else if (change > 0 || connection().inbound().hasAlarm()) {
             credit().replenish();
         }
     }
@@ -206,7 +206,7 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
         credit().estimate(message.sizeBytes());
         long tag = received != null && received.tag().remaining() == Long.BYTES ? received.tag().getLong(0) : 0;
         handler.onMessage(message, tag, settlement(received));
-        connection().onPublished();
+        connection().inbound().onPublished();
     }
 
     @Override

@@ -1,6 +1,5 @@
 package io.sluicemq.protocol.amqp10;
 
-import io.sluicemq.api.BlockedReason;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.ConnectionDetails;
@@ -18,9 +17,10 @@ import io.sluicemq.protocol.amqp10.terminus.DestinationKind;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
 import io.sluicemq.protocol.amqp10.terminus.LinkRetention;
 import io.sluicemq.protocol.amqp10.terminus.OutcomeNegotiator;
-import io.sluicemq.protocol.amqp10.terminus.PublishDestination;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedTarget;
 import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
+import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.protocol.common.connection.ConnectionReport;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
@@ -134,11 +134,8 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
 
     /** Describes why the producer is blocked; empty if it is not. */
     String blockedOn() {
-        BlockedReason reason = credit.producer().blockedReason();
-        if (reason != null) {
-            return "capacity in '" + reason.address() + "' (" + reason.limit() + ")";
-        }
-        return credit.isWaiting() ? "credit for '" + address() + "'" : "";
+        String parked = ConnectionReport.blockedOn(credit.producer());
+        return parked.isEmpty() && credit.isWaiting() ? "credit for '" + address() + "'" : parked;
     }
 
     // ---- attach
@@ -228,7 +225,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         }
         connection().detachedTermini().onReattached(this);
         replenishCredit();
-        if (echoDue && credit.isZero()) {
+        if (echoDue && credit.remaining() == 0) {
             credit.sendFlow();
         }
     }
@@ -439,14 +436,9 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
     }
 
     void checkSize(long bytes) throws Amqp10Exception {
-        long max = connection().options().maxMessageBytes();
-        if (bytes > max) {
-            throw tooLarge(max);
-        }
-        long userMax = connection().client().maxMessageBytes();
-        if (bytes > userMax) {
-            connection().client().onMessageTooLarge();
-            throw tooLarge(userMax);
+        long exceeded = connection().inbound().exceededSizeLimit(bytes);
+        if (exceeded >= 0) {
+            throw tooLarge(exceeded);
         }
     }
 
@@ -591,7 +583,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             }
         });
         // Like a publish, a lookup adds load to other event loops.
-        connection().onPublished();
+        connection().inbound().onPublished();
         replenishCredit();
     }
 
@@ -611,7 +603,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         credit.estimate(message.sizeBytes());
         // Reserved memory is bounded already, and its message must be able to finish arriving.
         if (credit.isBlockedByAlarm() && connection().largeMessages().mayPauseReading()) {
-            connection().alarmThrottle().onReceived(message.sizeBytes());
+            connection().inbound().onPublishedDuringAlarm(message.sizeBytes(), connection().options().windowBytes());
         }
         int reached;
         if (transaction != null) {
@@ -619,7 +611,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         } else {
             reached = client.publish(message, received, credit.producer());
         }
-        connection().onPublished();
+        connection().inbound().onPublished();
         if (reached > 0 || to.unroutable() == PublishDestination.UnroutableOutcome.ACCEPTED && reached == 0) {
             if (transaction != null && received != null) {
                 finish(received, transaction.accepted());

@@ -11,6 +11,8 @@ import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.api.value.UnsignedLong;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
+import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
+import io.sluicemq.protocol.common.conversion.QpidBodyConverter;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.EnumMap;
@@ -22,9 +24,6 @@ import java.util.UUID;
 /** Converts an AMQP 0-9-1 message to the protocol-neutral form. */
 public final class Amqp091ToPortableConverter {
 
-    private static final byte JMS_OBJECT = 1;
-    private static final byte JMS_MAP = 2;
-    private static final byte JMS_STREAM = 4;
     private static final String UUID_URN = "urn:uuid:";
     private static final int UUID_LENGTH = 36;
     private static final long MAX_UINT = 0xFFFF_FFFFL;
@@ -64,7 +63,8 @@ public final class Amqp091ToPortableConverter {
         readGroup();
         annotate(MessageConversionConstants.APP_ID, basic.appId());
         annotate(MessageConversionConstants.CLUSTER_ID, basic.clusterId());
-        Body body = body(encoded, new Body.Data(message.body()));
+        Body.Data data = new Body.Data(message.body());
+        Body body = encoded ? new Body.Encoded(data) : QpidBodyConverter.decode(data, properties, annotations);
         return new PortableMessage(
                 basic.has(BasicProperty.PRIORITY) ? basic.priority() : null,
                 properties,
@@ -164,48 +164,5 @@ public final class Amqp091ToPortableConverter {
             headers.remove(MessageConversionConstants.GROUP_SEQUENCE);
             properties.put(Property.GROUP_SEQUENCE, new UnsignedInteger.OfInt(number));
         }
-    }
-
-    // ---- the body
-
-    /** Decodes Qpid JMS bodies. A body that does not match its content type is kept as bytes. */
-    private Body body(boolean encoded, Body.Data data) {
-        if (encoded) {
-            return new Body.Encoded(data);
-        }
-        String type = basic.contentType();
-        return switch (type) {
-            case MessageConversionConstants.QPID_MAP -> fields(QpidMapListCodec.map(data), data);
-            case MessageConversionConstants.JMS_MAP -> fields(QpidJmsBodyCodec.map(data), data);
-            case MessageConversionConstants.QPID_LIST -> elements(QpidMapListCodec.list(data), data);
-            case MessageConversionConstants.JMS_STREAM -> elements(QpidJmsBodyCodec.list(data), data);
-            case MessageConversionConstants.QPID_OBJECT -> {
-                properties.put(Property.CONTENT_TYPE, MessageConversionConstants.JAVA_OBJECT);
-                annotations.put(PortableMessage.JMS_TYPE, JMS_OBJECT);
-                yield data;
-            }
-            case null, default -> data;
-        };
-    }
-
-    private Body fields(Map<String, Object> map, Body.Data data) {
-        if (map == null) {
-            return data;
-        }
-        setJmsType(JMS_MAP);
-        return new Body.Fields(map, MessageConversionConstants.NOT_ENCODED);
-    }
-
-    private Body elements(List<Object> list, Body.Data data) {
-        if (list == null) {
-            return data;
-        }
-        setJmsType(JMS_STREAM);
-        return new Body.Elements(list, MessageConversionConstants.NOT_ENCODED);
-    }
-
-    private void setJmsType(byte type) {
-        properties.remove(Property.CONTENT_TYPE);
-        annotations.put(PortableMessage.JMS_TYPE, type);
     }
 }

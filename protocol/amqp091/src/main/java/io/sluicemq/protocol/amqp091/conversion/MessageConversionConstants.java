@@ -1,9 +1,8 @@
 package io.sluicemq.protocol.amqp091.conversion;
 
-import io.sluicemq.api.PortableMessage.Body;
 import java.util.Set;
 
-/** Header names and MIME types used to convert messages between AMQP 0-9-1 and other protocols. */
+/** Header names used to convert messages between AMQP 0-9-1 and other protocols. */
 final class MessageConversionConstants {
 
     /** Headers for properties that AMQP 0-9-1 lacks, or whose values do not fit a short string. */
@@ -27,17 +26,6 @@ final class MessageConversionConstants {
     /** The type property of a message whose body consists of AMQP 1.0 sections (RabbitMQ convention). */
     static final String AMQP_1_0_BODY = "amqp-1.0";
 
-    static final String TEXT = "text/plain";
-    static final String BYTES = "application/octet-stream";
-    static final String QPID_MAP = "amqp/map";
-    static final String QPID_LIST = "amqp/list";
-    static final String JMS_MAP = "jms/map-message";
-    static final String JMS_STREAM = "jms/stream-message";
-    static final String QPID_OBJECT = "application/java-object-stream";
-    static final String JAVA_OBJECT = "application/x-java-serialized-object";
-
-    static final Body.Encoded NOT_ENCODED = new Body.Encoded(new Body.Data(new byte[0]));
-
     private static final Set<String> HISTORY = Set.of(
             "x-death",
             "x-first-death-queue",
@@ -53,17 +41,5 @@ final class MessageConversionConstants {
     /** Whether the header is part of the delivery history, which is regenerated for each delivery. */
     static boolean isHistory(String header) {
         return HISTORY.contains(header);
-    }
-
-    /** Returns the MIME type that Qpid JMS 0-x uses for a JMS message type, or null. */
-    static String contentType(int jmsType) {
-        return switch (jmsType) {
-            case 1 -> QPID_OBJECT;
-            case 2 -> QPID_MAP;
-            case 3 -> BYTES;
-            case 4 -> JMS_STREAM;
-            case 5 -> TEXT;
-            default -> null;
-        };
     }
 }

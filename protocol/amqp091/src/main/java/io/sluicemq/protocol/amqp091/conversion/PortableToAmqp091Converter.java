@@ -10,6 +10,8 @@ import io.sluicemq.api.value.UnsignedLong;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicPropertiesEditor;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
+import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
+import io.sluicemq.protocol.common.conversion.QpidBodyConverter;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
@@ -19,13 +21,10 @@ import java.util.UUID;
 /** Converts a protocol-neutral message to AMQP 0-9-1 properties and a body. */
 public final class PortableToAmqp091Converter {
 
-    private static final byte[] NO_BYTES = {};
-
     private final PortableMessage message;
     private final BasicPropertiesEditor editor = BasicProperties.EMPTY.edit();
     private String contentType;
     private boolean encoded;
-    private Body.Data body;
 
     private PortableToAmqp091Converter(PortableMessage message) {
         this.message = message;
@@ -40,8 +39,9 @@ public final class PortableToAmqp091Converter {
     }
 
     private Content write(boolean durable, String expiration) {
-        contentType = message.text(Property.CONTENT_TYPE);
-        body = body(message.body());
+        QpidBodyConverter.Content content = QpidBodyConverter.encode(message);
+        contentType = content.contentType();
+        encoded = content.sections();
         editor.set(BasicProperty.DELIVERY_MODE, durable ? 2 : 1);
         if (message.priority() != null) {
             editor.set(BasicProperty.PRIORITY, message.priority());
@@ -75,7 +75,7 @@ public final class PortableToAmqp091Converter {
             editor.setHeader(MessageConversionConstants.GROUP_SEQUENCE, (int) number.value());
         }
         header(MessageConversionConstants.REPLY_TO_GROUP_ID, message.text(Property.REPLY_TO_GROUP_ID));
-        return new Content(editor.build(), body);
+        return new Content(editor.build(), content.body());
     }
 
     private void writeHeaders() {
@@ -85,7 +85,7 @@ public final class PortableToAmqp091Converter {
                 case MessageConversionConstants.APP_ID -> annotation(BasicProperty.APP_ID, name, value);
                 case MessageConversionConstants.CLUSTER_ID -> annotation(BasicProperty.CLUSTER_ID, name, value);
                 case PortableMessage.JMS_TYPE -> {
-                    if (!isImpliedByContentType(value)) {
+                    if (!isImpliedByContentType()) {
                         setHeader(name, value);
                     }
                 }
@@ -159,53 +159,7 @@ public final class PortableToAmqp091Converter {
 
     // ---- the body
 
-    private Body.Data body(Body from) {
-        return switch (from) {
-            case Body.Data data -> {
-                contentType = bytesType();
-                yield data;
-            }
-            case Body.Fields map ->
-                typedBody(QpidMapListCodec.encode(map.fields()), MessageConversionConstants.QPID_MAP, map.encoded());
-            case Body.Elements list -> typedBody(QpidJmsBodyCodec.encode(list.elements()),
-                    MessageConversionConstants.JMS_STREAM, list.encoded());
-            case Body.Encoded sections -> sections(sections);
-            case Body.Empty ignored -> {
-                contentType = bytesType();
-                yield new Body.Data(NO_BYTES);
-            }
-        };
-    }
-
-    private Body.Data typedBody(byte[] bytes, String type, Body.Encoded original) {
-        if (bytes == null) {
-            return sections(original);
-        }
-        contentType = type;
-        return new Body.Data(bytes);
-    }
-
-    private Body.Data sections(Body.Encoded original) {
-        encoded = true;
-        return original.sections();
-    }
-
-    /** Maps serialized Java objects to Qpid's MIME type, and derives a missing type from the JMS message type. */
-    private String bytesType() {
-        if (contentType == null) {
-            return message.annotations().get(PortableMessage.JMS_TYPE) instanceof Byte type
-                    ? MessageConversionConstants.contentType(type)
-                    : null;
-        }
-        return contentType.equals(MessageConversionConstants.JAVA_OBJECT)
-                ? MessageConversionConstants.QPID_OBJECT
-                : contentType;
-    }
-
-    private boolean isImpliedByContentType(Object jmsType) {
-        return !encoded
-                && contentType != null
-                && jmsType instanceof Byte type
-                && contentType.equals(MessageConversionConstants.contentType(type));
+    private boolean isImpliedByContentType() {
+        return !encoded && contentType != null && contentType.equals(QpidBodyConverter.impliedContentType(message));
     }
 }

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10.bridge;
 
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.link.LinkPolicy;
-import io.sluicemq.protocol.amqp10.terminus.PublishDestination;
+import io.sluicemq.protocol.common.address.PublishDestination;
 import java.time.Duration;
 import org.apache.qpid.protonj2.types.Symbol;
 

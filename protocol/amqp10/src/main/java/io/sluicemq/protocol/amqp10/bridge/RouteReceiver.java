@@ -16,7 +16,7 @@ import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.ForeignMessageCodec;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
 import io.sluicemq.protocol.amqp10.peer.PeerReceiver;
-import io.sluicemq.protocol.amqp10.terminus.PublishDestination;
+import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;

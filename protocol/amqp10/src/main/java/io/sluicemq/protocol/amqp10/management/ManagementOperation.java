@@ -14,7 +14,6 @@ import io.sluicemq.api.value.UnsignedLong;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.message.ManagementRequest;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
-import io.sluicemq.protocol.amqp10.terminus.BrokerCallbackAdapter;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -177,11 +176,11 @@ public final class ManagementOperation {
     // ---- responses
 
     private <T> Callback<T> then(Consumer<T> next) {
-        return new BrokerCallbackAdapter<>(next, this::fail);
+        return Callback.of(next, this::fail);
     }
 
     private <T> Callback<T> orIfMissing(T fallback, Consumer<T> next) {
-        return new BrokerCallbackAdapter<>(next, error -> {
+        return Callback.of(next, error -> {
             if (error instanceof BrokerError.NotFound) {
                 next.accept(fallback);
             } else {

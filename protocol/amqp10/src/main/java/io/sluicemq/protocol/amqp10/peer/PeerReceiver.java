@@ -4,7 +4,7 @@ import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
-import io.sluicemq.protocol.amqp10.terminus.PublishDestination;
+import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.function.Consumer;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;

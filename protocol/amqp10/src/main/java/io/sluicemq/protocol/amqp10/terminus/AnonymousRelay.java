@@ -4,6 +4,7 @@ import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.ConnectionMemory;
 import io.sluicemq.api.ConsumerOperations.ReplyAddress;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;

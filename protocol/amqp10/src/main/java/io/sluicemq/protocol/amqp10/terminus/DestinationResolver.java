@@ -1,25 +1,23 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.api.AddressOperations;
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.ConsumerOperations.ReplyAddress;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.QualifiedQueueName;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.amqp10.terminus.PublishDestination.UnroutableOutcome;
-import org.apache.qpid.protonj2.types.transport.AmqpError;
+import io.sluicemq.protocol.common.address.AddressResolver;
+import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.protocol.common.address.PublishDestination.UnroutableOutcome;
 
-/** Resolves addresses against the current topology, without caching, and auto-creates queues where allowed. */
+/** Applies the AMQP 1.0 address syntax on top of the {@link AddressResolver}. */
 @LoopOwned
 final class DestinationResolver {
 
-    private final BrokerSession client;
-    private final boolean autoCreateQueues;
+    private final AddressResolver resolver;
     private final AddressOperations addresses;
 
     DestinationResolver(BrokerSession client, boolean autoCreateQueues) {
-        this.client = client;
-        this.autoCreateQueues = autoCreateQueues;
+        this.resolver = new AddressResolver(client, autoCreateQueues);
         this.addresses = client.addresses();
     }
 
@@ -33,38 +31,28 @@ final class DestinationResolver {
         };
     }
 
-    /** Checks that a multicast name's queue belongs to its address, auto-creating it where allowed. */
-    void ensureBound(QualifiedQueueName name, TerminusCallback<Void> callback) {
-        if (name.multicast()) {
-            addresses.findTopicQueue(
-                    name.address(), name.queue(), autoCreateQueues,
-                    BrokerCallbackAdapter.chain(callback, callback::onSuccess));
-        } else {
-            callback.onSuccess(null);
-        }
+    AddressResolver resolver() {
+        return resolver;
     }
 
     void resolve(String address, DestinationKind kind, TerminusCallback<PublishDestination> callback) {
+        Callback<PublishDestination> resolved = Callback.of(callback::onSuccess, callback::onBrokerError);
         LinkAddress parsed = LinkAddress.parse(address, kind);
         QualifiedQueueName qualified = qualifiedName(parsed);
         if (qualified != null) {
-            if (!failIfDenied("", qualified.queue(), callback)) {
-                ensureBound(qualified, TerminusCallback.chain(
-                        callback, bound -> queue(qualified.queue(), !qualified.multicast(), callback)));
-            }
+            resolver.qualifiedQueue(qualified, resolved);
             return;
         }
         switch (parsed) {
             case LinkAddress.Invalid invalid -> callback.onFailure(Amqp10Error.invalid(invalid.reason()));
-            case LinkAddress.Name name when isExchangeOnly(name.name()) -> exchange(
-                    name.name(), null, UnroutableOutcome.ACCEPTED, callback);
-            case LinkAddress.Name name -> queue(name.name(), true, callback);
-            case LinkAddress.Queue queue -> queue(queue.name(), queue.create(), callback);
-            case LinkAddress.Topic topic -> topic(topic, callback);
-            case LinkAddress.Exchange exchange -> exchange(
-                    exchange.name(), exchange.key(),
-                    exchange.rabbit() ? UnroutableOutcome.RELEASED : UnroutableOutcome.ACCEPTED,
-                    callback);
+            case LinkAddress.Name name when isExchangeOnly(name.name()) -> resolver.topic(name.name(), true, resolved);
+            case LinkAddress.Name name -> resolver.queue(name.name(), true, resolved);
+            case LinkAddress.Queue queue -> resolver.queue(queue.name(), queue.create(), resolved);
+            case LinkAddress.Topic topic -> resolver.topic(topic.name(), topic.exchangeOnly(), resolved);
+            case LinkAddress.Exchange exchange -> {
+                UnroutableOutcome outcome = exchange.rabbit() ? UnroutableOutcome.RELEASED : UnroutableOutcome.ACCEPTED;
+                resolver.exchange(new PublishDestination(exchange.name(), exchange.key(), outcome), resolved);
+            }
         }
     }
 
@@ -74,72 +62,6 @@ final class DestinationResolver {
     }
 
     boolean exchangeExists(String exchange) {
-        return client.checkExchange(exchange) != BrokerSession.NO_EXCHANGE;
-    }
-
-    private void queue(String name, boolean create, TerminusCallback<PublishDestination> callback) {
-        if (addresses.isRemote(name)) {
-            callback.onSuccess(PublishDestination.queue(name));
-            return;
-        }
-        if (name.startsWith(ReplyAddress.PREFIX)) {
-            client.findReplyAddress(name, BrokerCallbackAdapter.chain(callback, found -> {
-                if (found) {
-                    callback.onSuccess(PublishDestination.queue(name));
-                } else {
-                    callback.onFailure(Amqp10Error.notFound("reply address", name));
-                }
-            }));
-            return;
-        }
-        if (failIfDenied("", name, callback)) {
-            return;
-        }
-        client.describeQueue(name, new BrokerCallbackAdapter<>(
-                spec -> callback.onSuccess(PublishDestination.queue(name)),
-                missing -> create(
-                        name, create, missing,
-                        TerminusCallback.chain(callback,
-                                created -> callback.onSuccess(PublishDestination.queue(name))))));
-    }
-
-    /** Auto-creates a queue if requested and allowed; otherwise fails with {@code missing}. */
-    void create(String name, boolean requested, BrokerError missing, TerminusCallback<Void> callback) {
-        if (!requested || !autoCreateQueues) {
-            callback.onFailure(Amqp10Error.of(missing));
-            return;
-        }
-        addresses.autoCreateQueue(name, BrokerCallbackAdapter.chain(callback, callback::onSuccess));
-    }
-
-    private void topic(LinkAddress.Topic topic, TerminusCallback<PublishDestination> callback) {
-        AddressOperations.TopicRoute route = addresses.topic(topic.name());
-        if (topic.exchangeOnly() || route.routingKey() == null) {
-            exchange(topic.name(), null, UnroutableOutcome.ACCEPTED, callback);
-        } else if (!failIfDenied(route.exchange(), route.routingKey(), callback)) {
-            callback.onSuccess(
-                    new PublishDestination(route.exchange(), route.routingKey(), UnroutableOutcome.ACCEPTED));
-        }
-    }
-
-    private void exchange(String name, String key, UnroutableOutcome unroutable,
-            TerminusCallback<PublishDestination> callback) {
-        if (failIfDenied(name, key, callback)) {
-            return;
-        }
-        switch (client.checkExchange(name)) {
-            case BrokerSession.NO_EXCHANGE -> callback.onFailure(Amqp10Error.notFound("exchange", name));
-            case BrokerSession.INTERNAL_EXCHANGE -> callback.onFailure(new Amqp10Error(
-                    AmqpError.NOT_ALLOWED, "exchange '" + name + "' is internal and cannot be published to"));
-            default -> callback.onSuccess(new PublishDestination(name, key, unroutable));
-        }
-    }
-
-    private boolean failIfDenied(String exchange, String key, TerminusCallback<PublishDestination> callback) {
-        BrokerError refusal = client.checkPublishAccess(exchange, key);
-        if (refusal != null) {
-            callback.onFailure(Amqp10Error.of(refusal));
-        }
-        return refusal != null;
+        return resolver.exchangeExists(exchange);
     }
 }

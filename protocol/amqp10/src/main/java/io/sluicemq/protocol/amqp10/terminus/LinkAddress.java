@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.api.AddressOperations;
+import io.sluicemq.protocol.common.address.PublishDestination;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;

@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
+import io.sluicemq.protocol.common.address.PublishDestination;
 import org.apache.qpid.protonj2.types.messaging.Target;
 
 /** The destination that a producer link's target resolves to. */

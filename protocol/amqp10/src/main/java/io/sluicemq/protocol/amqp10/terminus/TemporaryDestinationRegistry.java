@@ -40,7 +40,7 @@ final class TemporaryDestinationRegistry {
             callback.onFailure(e.error());
             return;
         }
-        Callback<String> created = BrokerCallbackAdapter.chain(callback, name -> {
+        Callback<String> created = callback.after(name -> {
             TemporaryDestination node = new TemporaryDestination(name, kind.isTopic(), lifetime, creator);
             nodes.put(name, node);
             callback.onSuccess(node);
@@ -84,6 +84,6 @@ final class TemporaryDestinationRegistry {
             callback.onSuccess(null);
             return;
         }
-        addresses.deleteTemporary(link.node().name(), BrokerCallbackAdapter.chain(callback, callback::onSuccess));
+        addresses.deleteTemporary(link.node().name(), callback.after(callback::onSuccess));
     }
 }

@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
 import java.util.function.Consumer;
 
 /** Receives a result or an AMQP 1.0 error, exactly once, on the connection's event loop and possibly synchronously. */
@@ -8,6 +10,15 @@ public interface TerminusCallback<T> {
     void onSuccess(T result);
 
     void onFailure(Amqp10Error error);
+
+    default void onBrokerError(BrokerError error) {
+        onFailure(Amqp10Error.of(error));
+    }
+
+    /** Returns a broker callback that runs {@code then} on success and forwards failure to this one. */
+    default <R> Callback<R> after(Consumer<R> then) {
+        return Callback.of(then, this::onBrokerError);
+    }
 
     /** Returns a callback that runs {@code then} on success and forwards failure to {@code callback}. */
     static <T> TerminusCallback<T> chain(TerminusCallback<?> callback, Consumer<T> then) {

@@ -6,6 +6,7 @@ import io.sluicemq.api.QualifiedQueueName;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
 import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.LinkKey;
+import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.UnsignedInteger;
@@ -141,9 +142,8 @@ public final class TerminusResolver {
             // A topic subscriber requests the copy mode, which on a queue would mean browsing.
             Source source =
                     parsed instanceof LinkAddress.Topic ? requested.copy().setDistributionMode(MOVE) : requested;
-            destinations.ensureBound(qualified, TerminusCallback.chain(callback,
-                    bound -> queue(linkName, source, kind, qualified.queue(), !qualified.multicast(), filters,
-                            linked)));
+            Runnable bound = () -> queue(linkName, source, kind, qualified.queue(), !qualified.multicast(), filters, linked);
+            destinations.resolver().ensureBound(qualified, bound, callback::onBrokerError);
             return;
         }
         switch (parsed) {
@@ -166,13 +166,7 @@ public final class TerminusResolver {
             SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
         Runnable found = () -> callback.onSuccess(queueNode(linkName, requested, kind, name, filters));
-        client.findQueue(name, new BrokerCallbackAdapter<>(status -> found.run(), error -> {
-            if (!(error instanceof BrokerError.NotFound)) {
-                callback.onFailure(Amqp10Error.of(error));
-                return;
-            }
-            destinations.create(name, create, error, TerminusCallback.chain(callback, result -> found.run()));
-        }));
+        destinations.resolver().ensureQueue(name, create, found, callback::onBrokerError);
     }
 
     private static ResolvedSource queueNode(
@@ -285,11 +279,6 @@ public final class TerminusResolver {
                 callback.onSuccess(null);
             }
         }
-    }
-
-    /** Releases connection-scoped resources. Call after cancelling consumers and before closing the broker session. */
-    public void close() {
-        subscriptions.clear();
     }
 
     private static String nodeName(PublishDestination destination) {

@@ -2,12 +2,15 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.SubscriptionInfo;
 import io.sluicemq.api.SubscriptionQueueName;
 import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
+import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.protocol.common.address.SubscriptionIdentity;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -82,7 +85,7 @@ final class TopicSubscriptionResolver {
             String linkName, Source requested, DestinationKind kind, LinkAddress.Exchange address,
             SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
-        client.describeExchange(address.name(), BrokerCallbackAdapter.chain(callback, exchange -> {
+        client.describeExchange(address.name(), callback.after(exchange -> {
             boolean byKey = exchange.type().equals("topic") || exchange.type().equals("direct");
             boolean keyApplied = byKey && address.key() == null && filters.bindingKey() != null;
             String key = keyApplied ? filters.bindingKey() : address.key();
@@ -120,16 +123,10 @@ final class TopicSubscriptionResolver {
         String scope = request.global ? null : container;
         if (request.info.shared()) {
             String name = SubscriptionName.ofShared(request.linkName);
-            QueueSpec queue = durable
-                    ? new QueueSpec(SubscriptionQueueName.durable(scope, name), true, false, false,
-                            request.info.arguments())
-                    : new QueueSpec(
-                            SubscriptionQueueName.sharedVolatile(scope, name), false, false, true,
-                            request.info.arguments());
+            QueueSpec queue = new SubscriptionIdentity(scope, name, durable).queue(request.info);
             openNamed(request, queue, durable ? QueueLifetime.SHARED : QueueLifetime.SHARED_VOLATILE, callback);
         } else if (durable) {
-            String name = SubscriptionQueueName.durable(container, request.linkName);
-            openNamed(request, new QueueSpec(name, true, false, false, request.info.arguments()), QueueLifetime.DURABLE,
+            openNamed(request, new SubscriptionIdentity(container, request.linkName, true).queue(request.info), QueueLifetime.DURABLE,
                     callback);
         } else
             if (request.requested.getExpiryPolicy() == TerminusExpiryPolicy.NEVER
@@ -158,7 +155,7 @@ final class TopicSubscriptionResolver {
         boolean resumed = existing != null && existing.info.equals(request.info);
         if (existing != null && !resumed) {
             privateByLink.remove(request.linkName);
-            client.deleteQueue(existing.queue.name(), false, false, BrokerCallbackAdapter.ignore());
+            client.deleteQueue(existing.queue.name(), false, false, Callback.of(count -> {}, error -> {}));
         }
         if (resumed) {
             declarePrivate(request, existing.queue, callback);
@@ -182,7 +179,7 @@ final class TopicSubscriptionResolver {
     private void openNamed(Request request, QueueSpec requested, QueueLifetime lifetime,
             TerminusCallback<ResolvedSource> callback) {
         Binding binding = request.binding;
-        addresses.openSubscription(requested, binding.exchange, binding.key, new BrokerCallbackAdapter<>(
+        addresses.openSubscription(requested, binding.exchange, binding.key, Callback.of(
                 queue -> callback.onSuccess(node(request, queue.name(), lifetime, expirySeconds(queue))),
                 error -> callback.onFailure(error instanceof BrokerError.InUse
                         ? new Amqp10Error(AmqpError.RESOURCE_LOCKED,
@@ -197,7 +194,7 @@ final class TopicSubscriptionResolver {
     private void declare(Request request, QueueSpec queue, TerminusCallback<?> callback, Consumer<String> then) {
         client.declareBoundQueue(
                 queue, request.binding.exchange, request.binding.key,
-                BrokerCallbackAdapter.chain(callback, status -> then.accept(status.name())));
+                callback.after(status -> then.accept(status.name())));
     }
 
     private static long expirySeconds(QueueSpec queue) {
@@ -255,7 +252,7 @@ final class TopicSubscriptionResolver {
 
     private void lookup(String linkName, String scope, String name, TerminusCallback<ResolvedSource> callback,
             Runnable otherwise) {
-        client.describeQueue(SubscriptionQueueName.durable(scope, name), new BrokerCallbackAdapter<>(
+        client.describeQueue(SubscriptionQueueName.durable(scope, name), Callback.of(
                 found -> {
                     if (SubscriptionInfo.of(found.arguments()).topic() == null) {
                         otherwise.run();
@@ -311,7 +308,7 @@ final class TopicSubscriptionResolver {
             privateByLink.remove(source.linkName());
         }
         client.deleteQueue(source.queue(), true, false,
-                new BrokerCallbackAdapter<>(count -> callback.onSuccess(null), error -> {
+                Callback.of(count -> callback.onSuccess(null), error -> {
                     boolean possiblyShared =
                             error instanceof BrokerError.InUse && source.lifetime() != QueueLifetime.LOOKED_UP;
                     if (possiblyShared || error instanceof BrokerError.NotFound) {
@@ -333,10 +330,5 @@ final class TopicSubscriptionResolver {
     private boolean ownsSubscription(ResolvedSource source) {
         PrivateSubscription current = privateByLink.get(source.linkName());
         return current != null && current.holder == source.response();
-    }
-
-    /** Called on connection close. The broker session deletes the exclusive queues. */
-    void clear() {
-        privateByLink.clear();
     }
 }

@@ -9,6 +9,7 @@ import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.Receiver;
+import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

@@ -3,9 +3,10 @@ package io.sluicemq.protocol.amqp10.terminus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.ConsumerOperations.ReplyAddress;
-import io.sluicemq.protocol.amqp10.terminus.PublishDestination.UnroutableOutcome;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.Attached;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
+import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.protocol.common.address.PublishDestination.UnroutableOutcome;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.qpid.protonj2.types.UnsignedInteger;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
+import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.messaging.DeleteOnClose;

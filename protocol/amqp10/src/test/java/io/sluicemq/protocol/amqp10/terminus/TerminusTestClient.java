@@ -23,6 +23,7 @@ import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.sim.ManualWorkerScheduler;
 import io.sluicemq.store.sim.SimulatedDisk;
@@ -266,7 +267,6 @@ final class TerminusTestClient {
     }
 
     void close() {
-        loop.run(termini::close);
         this.<Void>reply(client::close);
     }
 
@@ -308,7 +308,7 @@ final class TerminusTestClient {
 
     boolean queueExists(String name) {
         boolean[] found = new boolean[1];
-        loop.run(() -> client.describeQueue(name, new BrokerCallbackAdapter<>(spec -> found[0] = true, error -> {})));
+        loop.run(() -> client.describeQueue(name, Callback.of(spec -> found[0] = true, error -> {})));
         return found[0];
     }
 

@@ -1,0 +1,31 @@
+package io.sluicemq.protocol.common;
+
+import io.sluicemq.api.Authenticator;
+import io.sluicemq.api.Broker;
+import io.sluicemq.base.LogRateLimiter;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The services that all connections of a protocol share. Thread-safe.
+ *
+ * @param handshakeLog limits logging caused by clients that have not opened a virtual host
+ * @param fullAddressLog limits logging caused by clients that keep publishing to full addresses
+ */
+public record ProtocolContext(
+        Broker broker,
+        Authenticator authenticator,
+        ProtocolSettings settings,
+        LogRateLimiter handshakeLog,
+        LogRateLimiter fullAddressLog) {
+
+    private static final long LOG_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    public ProtocolContext(Broker broker, Authenticator authenticator, ProtocolSettings settings) {
+        this(
+                broker,
+                authenticator,
+                settings,
+                new LogRateLimiter(LOG_PERIOD_NANOS, 10),
+                new LogRateLimiter(LOG_PERIOD_NANOS));
+    }
+}

@@ -1,0 +1,14 @@
+package io.sluicemq.protocol.common;
+
+import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.Protocol;
+
+/** Adds a protocol to the server, which then detects it on every listener. */
+public interface ProtocolProvider {
+
+    /** Returns the format of the protocol's messages. Recovery needs it before the broker exists. */
+    MessageFormat format();
+
+    /** Creates the protocol. Called once per broker, before the listeners open. */
+    Protocol create(ProtocolContext context);
+}

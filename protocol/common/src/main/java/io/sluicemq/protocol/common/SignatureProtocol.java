@@ -1,0 +1,53 @@
+package io.sluicemq.protocol.common;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.Protocol;
+import io.sluicemq.api.ProtocolEngine;
+import io.sluicemq.api.TransportConnection;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.function.Function;
+
+/**
+ * A protocol that is detected by fixed bytes at the start of a connection.
+ *
+ * @param offset the number of arbitrary bytes before the signature
+ * @param signatures the alternatives, with one character per byte
+ * @param engines creates a connection's engine, whose input still includes the signature
+ */
+public record SignatureProtocol(
+        String name, int offset, List<String> signatures, Function<TransportConnection, ProtocolEngine> engines)
+        implements Protocol {
+
+    @Override
+    public Match match(ByteBuf firstBytes) {
+        int available = firstBytes.readableBytes() - offset;
+        if (available <= 0) {
+            return Match.NEED_MORE;
+        }
+        Match result = Match.NO;
+        for (String signature : signatures) {
+            String received = firstBytes.toString(
+                    firstBytes.readerIndex() + offset,
+                    Math.min(available, signature.length()),
+                    StandardCharsets.ISO_8859_1);
+            if (signature.equals(received)) {
+                return Match.YES;
+            }
+            if (signature.startsWith(received)) {
+                result = Match.NEED_MORE;
+            }
+        }
+        return result;
+    }
+
+    @Override
+    public ProtocolEngine open(TransportConnection transport) {
+        return engines.apply(transport);
+    }
+
+    @Override
+    public byte[] protocolHeader() {
+        return signatures.getFirst().getBytes(StandardCharsets.ISO_8859_1);
+    }
+}

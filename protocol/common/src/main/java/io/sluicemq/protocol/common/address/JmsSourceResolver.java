@@ -1,0 +1,113 @@
+package io.sluicemq.protocol.common.address;
+
+import io.sluicemq.api.AddressOperations;
+import io.sluicemq.api.Broker;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.QualifiedQueueName;
+import io.sluicemq.api.SubscriptionInfo;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.base.LoopOwned;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** Finds or creates the queue from which a JMS consumer receives (Jakarta Messaging 3.1, §8.3). */
+@LoopOwned
+public final class JmsSourceResolver {
+
+    /**
+     * A consumer's request.
+     *
+     * @param subscription null for a queue, and for a subscription that ends with its consumer
+     * @param noLocal the {@link Broker.SessionSpec#identity} whose messages a subscription excludes, or null
+     */
+    public record Request(
+            JmsDestination destination,
+            @Nullable SubscriptionIdentity subscription,
+            boolean shared,
+            @Nullable MessageFilter selector,
+            @Nullable String noLocal) {}
+
+    /**
+     * The queue to consume from.
+     *
+     * @param filter null for a subscription, which applies its selector when messages are routed
+     * @param deleteOnClose whether the protocol deletes the queue after cancelling the consumer
+     */
+    public record Source(String queue, boolean exclusive, @Nullable MessageFilter filter, boolean deleteOnClose) {
+
+        public ConsumerSpec consumer(String tag, boolean browseOnly, int priority) {
+            return new ConsumerSpec(
+                    queue,
+                    tag,
+                    browseOnly,
+                    exclusive,
+                    false,
+                    0,
+                    ConsumerSpec.CreditMode.LIMIT,
+                    priority,
+                    browseOnly,
+                    filter,
+                    Map.of());
+        }
+    }
+
+    private final BrokerSession session;
+    private final AddressResolver resolver;
+
+    public JmsSourceResolver(BrokerSession session, AddressResolver resolver) {
+        this.session = session;
+        this.resolver = resolver;
+    }
+
+    /** Resolves a request. A named subscription can fail as in {@link AddressOperations#openSubscription}. */
+    public void open(Request request, Callback<Source> callback) {
+        JmsDestination destination = request.destination();
+        if (resolver.failIfInvalid(destination, callback)) {
+            return;
+        }
+        QualifiedQueueName qualified = resolver.qualifiedName(destination);
+        if (qualified != null) {
+            Runnable bound = () -> openQueue(qualified.queue(), !qualified.multicast(), request, callback);
+            resolver.ensureBound(qualified, bound, callback::onFailure);
+        } else if (destination.topic()) {
+            subscribe(resolver.brokerName(destination), request, callback);
+        } else {
+            openQueue(destination.name(), !destination.temporary(), request, callback);
+        }
+    }
+
+    private void openQueue(String name, boolean create, Request request, Callback<Source> callback) {
+        Source source = new Source(name, false, request.selector(), false);
+        resolver.ensureQueue(name, create, () -> callback.onSuccess(source), callback::onFailure);
+    }
+
+    private void subscribe(String topic, Request request, Callback<Source> callback) {
+        AddressOperations addresses = session.addresses();
+        AddressOperations.TopicRoute route = request.destination().temporary()
+                ? new AddressOperations.TopicRoute(topic, null, "")
+                : addresses.topic(topic);
+        String selector = request.selector() == null ? null : request.selector().text();
+        SubscriptionInfo info = new SubscriptionInfo(topic, null, selector, request.noLocal(), request.shared());
+        SubscriptionIdentity identity = request.subscription();
+        if (identity == null) {
+            session.declareBoundQueue(
+                    new QueueSpec("", false, true, false, new HashMap<>(info.arguments())),
+                    route.exchange(),
+                    route.bindingKey(),
+                    Callback.of(
+                            queue -> callback.onSuccess(new Source(queue.name(), false, null, true)),
+                            callback::onFailure));
+        } else {
+            Source source = new Source(identity.queueName(), !request.shared(), null, false);
+            addresses.openSubscription(
+                    identity.queue(info),
+                    route.exchange(),
+                    route.bindingKey(),
+                    Callback.of(queue -> callback.onSuccess(source), callback::onFailure));
+        }
+    }
+}

@@ -1,0 +1,47 @@
+package io.sluicemq.protocol.common.address;
+
+import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The exchange and routing key that an address resolves to.
+ *
+ * @param exchange the exchange name; empty for the default exchange
+ * @param routingKey the fixed routing key; null to use each message's subject
+ */
+public record PublishDestination(String exchange, @Nullable String routingKey, UnroutableOutcome unroutable) {
+
+    /** The maximum routing key length in UTF-8 bytes, as in AMQP 0-9-1. */
+    public static final int MAX_KEY_BYTES = 255;
+
+    /** The outcome for a message that reaches no queue. */
+    public enum UnroutableOutcome {
+        /** Accepted: a topic need not have subscribers. */
+        ACCEPTED,
+        /** Released, as RabbitMQ does for {@code /exchanges/} addresses. */
+        RELEASED,
+        /** Rejected as not found: the queue was deleted. */
+        NOT_FOUND
+    }
+
+    public static PublishDestination queue(String name) {
+        return new PublishDestination("", name, UnroutableOutcome.NOT_FOUND);
+    }
+
+    /** Returns the routing key for a message, or null if the subject is too long. The subject may be null. */
+    public @Nullable String keyOf(@Nullable String subject) {
+        if (routingKey != null) {
+            return routingKey;
+        }
+        if (subject == null) {
+            return "";
+        }
+        return fits(subject) ? subject : null;
+    }
+
+    /** Whether a text is short enough for a routing key, or for the name of a queue or an exchange. */
+    public static boolean fits(String text) {
+        return text.length() * 3L <= MAX_KEY_BYTES
+                || text.getBytes(StandardCharsets.UTF_8).length <= MAX_KEY_BYTES;
+    }
+}

@@ -1,0 +1,27 @@
+package io.sluicemq.protocol.common.address;
+
+import io.sluicemq.api.SubscriptionInfo;
+import io.sluicemq.api.SubscriptionQueueName;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import java.util.HashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Identifies a named subscription. All protocols derive the same queue from it, so a client can change its protocol
+ * and keep its subscriptions.
+ *
+ * @param clientId null for a subscription that all clients share
+ */
+public record SubscriptionIdentity(@Nullable String clientId, String name, boolean durable) {
+
+    public String queueName() {
+        return durable
+                ? SubscriptionQueueName.durable(clientId, name)
+                : SubscriptionQueueName.sharedVolatile(clientId, name);
+    }
+
+    /** Returns the queue's declaration. A non-durable subscription is deleted with its last consumer. */
+    public QueueSpec queue(SubscriptionInfo info) {
+        return new QueueSpec(queueName(), durable, false, !durable, new HashMap<>(info.arguments()));
+    }
+}

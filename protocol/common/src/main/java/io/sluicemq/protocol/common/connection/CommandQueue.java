@@ -1,0 +1,143 @@
+package io.sluicemq.protocol.common.connection;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
+import java.util.ArrayDeque;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs one channel's commands in order. While a broker request is pending or an alarm blocks a publish, later commands
+ * are parked, so a pipelining client sees the same results as a synchronous one. Other channels continue until the
+ * connection reaches its limit on parked bytes. A publish to a full address does not wait here; see
+ * {@link ParkingProducer}.
+ *
+ * @param <C> a decoded command, which must not refer to the input buffer
+ */
+@LoopOwned
+public final class CommandQueue<C> {
+
+    /** The channel that executes the commands. */
+    public interface Handler<C> {
+
+        boolean isOpen();
+
+        /** Returns the estimated heap usage, which must not change while the command is parked. */
+        int sizeBytes(C command);
+
+        /** Returns {@link InboundFlowControl#isBlockedByAlarm} for a publish, and false for other commands. */
+        boolean isBlocked(C command);
+
+        void process(C command);
+
+        /** Called once after {@link CommandQueue#release}, when no request is pending. */
+        void onReleased();
+    }
+
+    private final ProtocolConnection connection;
+    private final Handler<C> handler;
+    private final ArrayDeque<C> parked = new ArrayDeque<>(0);
+    private int pendingRequests;
+    private boolean draining;
+    private boolean releasing;
+
+    public CommandQueue(ProtocolConnection connection, Handler<C> handler) {
+        this.connection = connection;
+        this.handler = handler;
+    }
+
+    /** Processes or parks a command. */
+    public void submit(C command) {
+        if (mustWait() || handler.isBlocked(command)) {
+            park(command);
+        } else {
+            handler.process(command);
+        }
+    }
+
+    /** If false, the caller may process a command directly, without allocating it. */
+    public boolean mustWait() {
+        return pendingRequests > 0 || !parked.isEmpty();
+    }
+
+    public boolean hasPendingRequests() {
+        return pendingRequests > 0;
+    }
+
+    /** Acknowledgements outside a transaction overtake blocked publishes: an alarm must never stop consumers. */
+    public boolean mayAcknowledgeNow() {
+        return pendingRequests == 0 && (parked.isEmpty() || connection.inbound().hasAlarm());
+    }
+
+    public void park(C command) {
+        parked.add(command);
+        connection.inbound().onCommandParked(handler.sizeBytes(command));
+    }
+
+    /** Processes parked commands until the channel has to wait again. */
+    public void drain() {
+        if (draining) {
+            return;
+        }
+        draining = true;
+        while (canProcess() && !parked.isEmpty() && !handler.isBlocked(parked.getFirst())) {
+            handler.process(unpark());
+        }
+        draining = false;
+        connection.inbound().onBatchProcessed();
+        connection.continueClose();
+    }
+
+    private boolean canProcess() {
+        ReadPauseTracker pauses = connection.pauses();
+        return handler.isOpen() && pendingRequests == 0 && !pauses.has(Reason.OUTPUT) && !pauses.has(Reason.YIELDING);
+    }
+
+    private C unpark() {
+        C command = parked.removeFirst();
+        connection.inbound().onCommandUnparked(handler.sizeBytes(command));
+        return command;
+    }
+
+    /** Parks later commands until the returned callback runs. Neither action runs if the channel has closed. */
+    public <T extends @Nullable Object> Callback<T> request(Consumer<T> done, Consumer<BrokerError> failed) {
+        beginRequest();
+        return Callback.<T>of(
+                result -> finishRequest(() -> done.accept(result)), error -> finishRequest(() -> failed.accept(error)));
+    }
+
+    private void finishRequest(Runnable action) {
+        if (handler.isOpen()) {
+            action.run();
+        }
+        endRequest();
+    }
+
+    /** Parks later commands, and defers {@link Handler#onReleased}, until {@link #endRequest} is called. */
+    public void beginRequest() {
+        pendingRequests++;
+    }
+
+    public void endRequest() {
+        pendingRequests--;
+        if (handler.isOpen()) {
+            drain();
+        } else if (releasing && pendingRequests == 0) {
+            releasing = false;
+            handler.onReleased();
+        }
+    }
+
+    /** Discards the parked commands of a closed channel and runs {@code cleanup}, which may begin requests. */
+    public void release(Runnable cleanup) {
+        releasing = true;
+        beginRequest();
+        while (!parked.isEmpty()) {
+            unpark();
+        }
+        cleanup.run();
+        endRequest();
+    }
+}

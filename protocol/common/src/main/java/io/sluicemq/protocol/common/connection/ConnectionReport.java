@@ -1,0 +1,113 @@
+package io.sluicemq.protocol.common.connection;
+
+import io.sluicemq.api.BlockedReason;
+import io.sluicemq.api.ConnectionDetails;
+import io.sluicemq.api.Producer;
+import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.value.Array;
+import io.sluicemq.api.value.Binary;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** Describes a connection for the admin API: its negotiated parameters, and why it is blocked. */
+@LoopOwned
+public final class ConnectionReport {
+
+    private static final long MAX_RETAINED_BYTES = 8192;
+    private static final long VALUE_BYTES = 64;
+
+    private Map<String, @Nullable Object> properties = Map.of();
+    private int channelMax;
+    private long frameMax;
+    private int heartbeatSeconds;
+
+    ConnectionReport() {}
+
+    /**
+     * Records the client properties and returns those retained. The largest are omitted beyond 8 KiB of heap, because
+     * the client may not have logged in yet.
+     */
+    public Map<String, @Nullable Object> setClientProperties(Map<String, @Nullable Object> sent) {
+        record Size(String name, long bytes) {}
+        List<Size> sizes = new ArrayList<>();
+        sent.forEach((name, value) -> sizes.add(new Size(name, heapBytes(name) + heapBytes(value))));
+        sizes.sort(Comparator.comparingLong(Size::bytes));
+        Map<String, @Nullable Object> kept = new LinkedHashMap<>(sent);
+        long total = 0;
+        for (Size size : sizes) {
+            total += size.bytes();
+            if (total > MAX_RETAINED_BYTES) {
+                kept.remove(size.name());
+            }
+        }
+        properties = new LinkedHashMap<>(kept); // a copy has no oversized table
+        return properties;
+    }
+
+    private static long heapBytes(@Nullable Object value) {
+        return VALUE_BYTES
+                + switch (value) {
+                    case CharSequence text -> text.length();
+                    case Binary binary -> binary.bytes().length;
+                    case Array array -> heapBytes(array.elements());
+                    case Collection<?> items ->
+                        items.stream().mapToLong(ConnectionReport::heapBytes).sum();
+                    case Map<?, ?> map -> heapBytes(map.keySet()) + heapBytes(map.values());
+                    case null, default -> 0L;
+                };
+    }
+
+    /** Records the negotiated values; 0 means that the protocol has no such limit. */
+    public void setTuning(int maxChannels, long maxFrameBytes, int heartbeatIntervalSeconds) {
+        channelMax = maxChannels;
+        frameMax = maxFrameBytes;
+        heartbeatSeconds = heartbeatIntervalSeconds;
+    }
+
+    /** Returns a producer's {@link ConnectionDetails.Channel#blockedOn}. */
+    public static String blockedOn(Producer producer) {
+        BlockedReason reason = producer.blockedReason();
+        return reason == null ? "" : "capacity in '" + reason.address() + "' (" + reason.limit() + ")";
+    }
+
+    ConnectionDetails details(ProtocolConnection connection) {
+        List<ConnectionDetails.Channel> channels =
+                connection.channels().stream().map(ProtocolChannel::details).toList();
+        String alarm = connection.inbound().alarm();
+        boolean alarmed = !alarm.isEmpty() && connection.hasProducers();
+        String reason = alarmed
+                ? alarm
+                : channels.stream()
+                        .map(ConnectionDetails.Channel::blockedOn)
+                        .filter(text -> !text.isEmpty())
+                        .findFirst()
+                        .orElse(connection.pauses().describe());
+        ConnectionDetails.State state;
+        if (!connection.running()) {
+            state = ConnectionDetails.State.CLOSING;
+        } else if (alarmed || connection.pauses().has(Reason.FULL_ADDRESS)) {
+            state = ConnectionDetails.State.BLOCKED;
+        } else {
+            state = reason.isEmpty() ? ConnectionDetails.State.RUNNING : ConnectionDetails.State.FLOW;
+        }
+        TransportConnection transport = connection.transport();
+        return new ConnectionDetails(
+                transport.peer().address(),
+                state,
+                reason,
+                transport.receivedBytes(),
+                transport.sentBytes(),
+                properties,
+                channelMax,
+                frameMax,
+                heartbeatSeconds,
+                channels);
+    }
+}

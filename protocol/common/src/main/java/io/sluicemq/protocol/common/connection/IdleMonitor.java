@@ -1,0 +1,91 @@
+package io.sluicemq.protocol.common.connection;
+
+import io.sluicemq.api.TransportConnection;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Sends heartbeats and detects a silent peer. The timeout counts from the peer's last byte, or from the end of a read
+ * pause. Heartbeats are driven by a timer, so they continue while reading is paused.
+ */
+@LoopOwned
+public final class IdleMonitor {
+
+    private static final Loop.Timer NO_TIMER = () -> {};
+
+    private final TransportConnection transport;
+    private final Loop loop;
+    private final Runnable sendHeartbeat;
+    private final Runnable onTimeout;
+
+    private Loop.Timer readTimer = NO_TIMER;
+    private Loop.Timer writeTimer = NO_TIMER;
+    private long timeoutNanos;
+    private long intervalNanos;
+    private long lastReadNanos;
+    private boolean wrote;
+
+    IdleMonitor(TransportConnection transport, Runnable sendHeartbeat, Runnable onTimeout) {
+        this.transport = transport;
+        this.loop = transport.loop();
+        this.sendHeartbeat = sendHeartbeat;
+        this.onTimeout = onTimeout;
+    }
+
+    /**
+     * Starts or restarts monitoring. A value of 0 disables the corresponding check.
+     *
+     * @param timeoutMillis how long the peer may be silent
+     * @param intervalMillis a heartbeat is sent after each such interval without output
+     */
+    public void start(long timeoutMillis, long intervalMillis) {
+        stop();
+        timeoutNanos = TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
+        intervalNanos = TimeUnit.MILLISECONDS.toNanos(intervalMillis);
+        wrote = false;
+        onRead();
+        if (timeoutNanos > 0) {
+            readTimer = loop.schedule(timeoutNanos, this::checkInput);
+        }
+        if (intervalNanos > 0) {
+            writeTimer = loop.schedule(intervalNanos, this::checkOutput);
+        }
+    }
+
+    public long timeoutMillis() {
+        return TimeUnit.NANOSECONDS.toMillis(timeoutNanos);
+    }
+
+    void onRead() {
+        if (timeoutNanos > 0) {
+            lastReadNanos = loop.nanoTime();
+        }
+    }
+
+    void onWrite() {
+        wrote = true;
+    }
+
+    void stop() {
+        readTimer.cancel();
+        writeTimer.cancel();
+    }
+
+    private void checkInput() {
+        long silentNanos = transport.isReading() ? loop.nanoTime() - lastReadNanos : 0;
+        if (silentNanos >= timeoutNanos) {
+            onTimeout.run();
+        } else {
+            readTimer = loop.schedule(timeoutNanos - silentNanos, this::checkInput);
+        }
+    }
+
+    private void checkOutput() {
+        writeTimer = loop.schedule(intervalNanos, this::checkOutput);
+        if (!wrote && transport.isWritable()) {
+            sendHeartbeat.run();
+        }
+        wrote = false;
+    }
+}

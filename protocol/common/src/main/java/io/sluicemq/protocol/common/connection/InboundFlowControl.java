@@ -1,0 +1,174 @@
+package io.sluicemq.protocol.common.connection;
+
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
+import org.jspecify.annotations.Nullable;
+
+/** Connection-wide backpressure: resource alarms, congested event loops, and the memory of unprocessed input. */
+@LoopOwned
+public final class InboundFlowControl {
+
+    /** Lower bound of the limit on incomplete messages, regardless of the maximum message size. */
+    private static final long MIN_PARTIAL_LIMIT_BYTES = 16L << 20;
+
+    private final ProtocolConnection connection;
+    private final ReadPauseTracker pauses;
+    private final Runnable caughtUp;
+
+    private boolean publishedSinceCheck;
+    private boolean hasPublished;
+    private @Nullable String alarm;
+    private @Nullable String fullAddress;
+    private boolean blocked;
+    private long bytesDuringAlarm;
+    private long parkedBytes;
+    private long partialBytes;
+    private long reportedBytes;
+
+    InboundFlowControl(ProtocolConnection connection, ReadPauseTracker pauses) {
+        this.connection = connection;
+        this.pauses = pauses;
+        this.caughtUp = () -> pauses.remove(Reason.CONGESTION);
+    }
+
+    /** Records work for other event loops, such as a publish. */
+    public void onPublished() {
+        publishedSinceCheck = true;
+        hasPublished = true;
+    }
+
+    boolean hasPublished() {
+        return hasPublished;
+    }
+
+    /** Reports the buffered bytes, and pauses reading if the batch has congested other event loops. */
+    void onBatchProcessed() {
+        long delta = parkedBytes + partialBytes - reportedBytes;
+        if (delta != 0 && connection.hasSession()) {
+            reportedBytes += delta; // first: the report may clear an alarm, which re-enters this method
+            connection.session().addBufferedBytes(delta);
+        }
+        if (publishedSinceCheck && connection.running() && !pauses.has(Reason.CONGESTION)) {
+            publishedSinceCheck = false;
+            if (connection.session().congested(caughtUp)) {
+                pauses.add(Reason.CONGESTION);
+            }
+        }
+    }
+
+    /** Returns the limit in bytes that a message of this size exceeds, or -1 if the size is allowed. */
+    public long exceededSizeLimit(long messageBytes) {
+        if (messageBytes > connection.limits().maxMessageBytes()) {
+            return connection.limits().maxMessageBytes();
+        }
+        long sessionMax = connection.session().maxMessageBytes();
+        if (messageBytes > sessionMax) {
+            connection.session().onMessageTooLarge();
+            return sessionMax;
+        }
+        return -1;
+    }
+
+    // ---- resource alarms
+
+    /** Describes the alarm that blocks this connection; empty if there is none. */
+    public String alarm() {
+        return alarm == null ? "" : alarm;
+    }
+
+    public boolean hasAlarm() {
+        return alarm != null;
+    }
+
+    /** Announces a publish, and returns whether it must wait for {@link ProtocolChannel#resume}. */
+    public boolean isBlockedByAlarm(String exchange, String routingKey) {
+        connection.session().checkResourceAlarm(exchange, routingKey);
+        if (alarm == null) {
+            return false;
+        }
+        hasPublished = true;
+        updateBlocked();
+        return true;
+    }
+
+    /**
+     * Counts a message that was published despite an alarm because its producer had credit, and pauses reading beyond
+     * the connection's fair share. Credit that counts messages does not bound their bytes.
+     *
+     * @param consumerAllowanceBytes additional bytes for a connection whose acknowledgements may end the alarm
+     */
+    public void onPublishedDuringAlarm(int bytes, long consumerAllowanceBytes) {
+        bytesDuringAlarm += bytes;
+        long excessBytes = bytesDuringAlarm - connection.session().fairShareBytes();
+        if (excessBytes > 0 && (excessBytes > consumerAllowanceBytes || !connection.consumes())) {
+            pauses.add(Reason.ALARM);
+        }
+    }
+
+    void onAlarmRaised(String reason) {
+        alarm = reason;
+        updateBlocked();
+    }
+
+    void onAlarmCleared() {
+        alarm = null;
+        bytesDuringAlarm = 0;
+        pauses.remove(Reason.ALARM);
+        updateBlocked();
+    }
+
+    /** Describes the full address because of which reading is restricted; null if there is none. */
+    void setFullAddress(@Nullable String description) {
+        fullAddress = description;
+        updateBlocked();
+    }
+
+    private void updateBlocked() {
+        String reason = alarm != null && hasPublished ? alarm : fullAddress;
+        if (blocked != (reason != null) && connection.running()) {
+            blocked = !blocked;
+            connection.onBlockedChanged(reason);
+        }
+    }
+
+    // ---- unprocessed input
+
+    void onCommandParked(int bytes) {
+        parkedBytes += bytes;
+        if (parkedBytes > parkedLimit()) {
+            pauses.add(Reason.PARKED);
+        }
+    }
+
+    /** Pauses before a body that would exceed the limit, or each blocked connection would overshoot by a frame. */
+    public void onHeaderParked(long bodyBytes) {
+        if (alarm != null && bodyBytes > parkedLimit() - parkedBytes) {
+            pauses.add(Reason.PARKED);
+        }
+    }
+
+    void onCommandUnparked(int bytes) {
+        parkedBytes -= bytes;
+        if (parkedBytes <= parkedLimit() / 2) {
+            pauses.remove(Reason.PARKED);
+        }
+    }
+
+    private long parkedLimit() {
+        return Math.min(connection.limits().maxParkedBytes(), connection.session().fairShareBytes());
+    }
+
+    /** Returns the size of the incomplete messages that have no memory reservation. */
+    public long partialBytes() {
+        return partialBytes;
+    }
+
+    public long maxPartialBytes() {
+        return Math.max(connection.limits().maxMessageBytes() * 2, MIN_PARTIAL_LIMIT_BYTES);
+    }
+
+    /** Adjusts {@link #partialBytes}. The broker learns the total after the current batch of input. */
+    public void addPartialBytes(long deltaBytes) {
+        partialBytes += deltaBytes;
+    }
+}

@@ -1,0 +1,185 @@
+package io.sluicemq.protocol.common.connection;
+
+import io.sluicemq.api.Authenticator;
+import io.sluicemq.api.Broker;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.SaslExchange;
+import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Authenticates a client and connects it to a virtual host. Reading pauses while a request is pending, and results
+ * that arrive after the connection began to close are discarded.
+ */
+@LoopOwned
+public final class LoginSequence {
+
+    /** Sends the steps of a SASL exchange. */
+    public interface Listener {
+
+        /** The protocol passes the client's response to {@link LoginSequence#respond}. */
+        void onChallenge(byte[] challenge);
+
+        /** @param additionalData null unless {@link #outcomeCarriesData} */
+        void onAuthenticated(byte @Nullable [] additionalData);
+
+        /** The authenticator has already logged the failure. */
+        void onRefused(BrokerError error);
+
+        /** If false, a mechanism's final data is sent as one more challenge (RFC 4422 §3.6). */
+        default boolean outcomeCarriesData() {
+            return false;
+        }
+    }
+
+    private final ProtocolConnection connection;
+    private final Broker broker;
+    private final Authenticator authenticator;
+
+    private @Nullable Consumer<byte[]> onResponse;
+    private @Nullable UserPrincipal user;
+
+    public LoginSequence(ProtocolConnection connection, Broker broker, Authenticator authenticator) {
+        this.connection = connection;
+        this.broker = broker;
+        this.authenticator = authenticator;
+    }
+
+    /** Returns the mechanisms to offer, in order of preference. */
+    public List<String> mechanisms() {
+        return authenticator.mechanisms(connection.transport().peer());
+    }
+
+    public boolean isAuthenticated() {
+        return user != null;
+    }
+
+    /** Must not be called before authentication. */
+    public UserPrincipal user() {
+        return Objects.requireNonNull(user);
+    }
+
+    /** Starts a SASL exchange. On a connection that is already authenticated, only the same user succeeds. */
+    public void begin(String mechanism, byte @Nullable [] initialResponse, Listener listener) {
+        evaluate(
+                authenticator.begin(mechanism, connection.transport().peer(), connection.loop()),
+                initialResponse,
+                listener);
+    }
+
+    public boolean awaitsResponse() {
+        return onResponse != null;
+    }
+
+    /** Continues the exchange. Call only if {@link #awaitsResponse}. */
+    public void respond(byte[] response) {
+        Consumer<byte[]> next = Objects.requireNonNull(onResponse);
+        onResponse = null;
+        next.accept(response);
+    }
+
+    private void evaluate(SaslExchange exchange, byte @Nullable [] response, Listener listener) {
+        exchange.respond(response, pausing(step -> onStep(exchange, step, listener), late -> {}, listener::onRefused));
+    }
+
+    private void onStep(SaslExchange exchange, SaslStep step, Listener listener) {
+        switch (step) {
+            case SaslStep.Challenge challenge -> {
+                onResponse = response -> evaluate(exchange, response, listener);
+                listener.onChallenge(challenge.data());
+            }
+            case SaslStep.Success success -> {
+                byte[] data = success.additionalData();
+                if (data == null || listener.outcomeCarriesData()) {
+                    succeed(success.user(), data, listener);
+                } else {
+                    onResponse = ignored -> succeed(success.user(), null, listener);
+                    listener.onChallenge(data);
+                }
+            }
+        }
+    }
+
+    private void succeed(UserPrincipal principal, byte @Nullable [] additionalData, Listener listener) {
+        if (user == null) {
+            user = principal;
+            connection.transport().authenticated();
+        } else if (!user.name().equals(principal.name()) || user.anonymous() != principal.anonymous()) {
+            listener.onRefused(new BrokerError.LoginRefused("all sessions of a connection must have the same user"));
+            return;
+        }
+        listener.onAuthenticated(additionalData);
+    }
+
+    /** Logs in without SASL framing. A client without a user name uses its TLS certificate, or is anonymous. */
+    public void withPassword(@Nullable String name, @Nullable String password, Callback<UserPrincipal> callback) {
+        Listener listener = new Listener() {
+            @Override
+            public void onChallenge(byte[] challenge) {
+                onResponse = null;
+                onRefused(new BrokerError.LoginRefused("the login requires a SASL exchange"));
+            }
+
+            @Override
+            public void onAuthenticated(byte @Nullable [] additionalData) {
+                callback.onSuccess(user());
+            }
+
+            @Override
+            public void onRefused(BrokerError error) {
+                callback.onFailure(error);
+            }
+        };
+        if (name == null || name.isEmpty()) {
+            begin(mechanisms().contains("EXTERNAL") ? "EXTERNAL" : "ANONYMOUS", new byte[0], listener);
+        } else {
+            String response = "\0" + name + "\0" + (password == null ? "" : password);
+            begin("PLAIN", response.getBytes(StandardCharsets.UTF_8), listener);
+        }
+    }
+
+    /** Verifies a new secret for the authenticated user. Reading continues meanwhile. */
+    public void renew(byte[] secret, Runnable done, Consumer<BrokerError> failed) {
+        Consumer<UserPrincipal> renewed = principal -> {
+            user = principal;
+            done.run();
+        };
+        authenticator.renew(
+                user(), secret, connection.transport().peer(), connection.loop(), guarded(renewed, late -> {}, failed));
+    }
+
+    /** Connects to a virtual host. {@code connected} must pass the session to {@link ProtocolConnection#open}. */
+    public void connect(Broker.SessionSpec spec, Consumer<BrokerSession> connected, Consumer<BrokerError> failed) {
+        broker.connect(
+                spec, connection.loop(), pausing(connected, late -> late.close(Callback.always(() -> {})), failed));
+    }
+
+    private <T> Callback<T> pausing(Consumer<T> done, Consumer<T> late, Consumer<BrokerError> failed) {
+        connection.pauses().add(Reason.HANDSHAKE);
+        return guarded(done, late, failed);
+    }
+
+    /** Resumes reading before the action runs, because the action may start the next request. */
+    private <T> Callback<T> guarded(Consumer<T> done, Consumer<T> late, Consumer<BrokerError> failed) {
+        return Callback.of(
+                result -> {
+                    connection.pauses().remove(Reason.HANDSHAKE);
+                    (connection.isClosing() ? late : done).accept(result);
+                },
+                error -> {
+                    connection.pauses().remove(Reason.HANDSHAKE);
+                    if (!connection.isClosing()) {
+                        failed.accept(error);
+                    }
+                });
+    }
+}

@@ -1,0 +1,260 @@
+package io.sluicemq.protocol.common.connection;
+
+import io.sluicemq.api.BlockedReason;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
+import java.util.LinkedHashSet;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Limits the memory used by one connection's parked publishes, which wait for capacity in a full address so that the
+ * connection's other traffic can continue.
+ *
+ * <p>The soft limit covers the data in flight when a client is stopped, and is lower for clients that do not support
+ * flow control. Above it, the address's settings select the last resort: close the channel with the most parked bytes,
+ * or pause reading. A closed channel's publishes stay parked, so reading always pauses at four times the soft limit.
+ *
+ * <p>A paused connection is still read in periodic slices, up to a hard limit, to keep acknowledgements, heartbeats and
+ * other channels working. A slice ends only when more publishes are parked. Normal reading resumes at half the soft
+ * limit.
+ *
+ * <p>Invariant: at most four times the soft limit plus two messages is parked. Reading is paused for
+ * {@link Reason#FULL_ADDRESS} if and only if the state is {@link ReadState#STOPPED}.
+ */
+@LoopOwned
+public final class ParkedPublishLimiter {
+
+    /** The soft limit for clients that support flow control; normally larger than the socket buffers. */
+    static final long FLOW_AWARE_LIMIT_BYTES = 8L << 20;
+
+    /** The bytes that may be parked during one slice. */
+    static final long SLICE_BYTES = 32 * 1024;
+
+    static final int HARD_LIMIT_FACTOR = 4;
+
+    private static final long SLICE_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+    /** Shorter for a connection that also consumes, because its acknowledgements may free the capacity. */
+    private static final long CONSUMERS_SLICE_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+
+    /** A slice that lasts this long no longer counts as restricted reading. */
+    private static final long LONG_SLICE_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+    private enum ReadState {
+        NORMAL,
+        STOPPED,
+        SLICE
+    }
+
+    private final ProtocolConnection connection;
+    private final ReadPauseTracker pauses;
+    /** The producers with parked publishes. */
+    private final Set<ParkingProducer> producers = new LinkedHashSet<>(0);
+
+    private long bytes;
+    /** Whether more than half of the soft limit is used. */
+    private boolean nearLimit;
+    private boolean full;
+    private ReadState readState = ReadState.NORMAL;
+    private long hardLimit;
+    private long sliceLeft;
+    private long sliceStartNanos;
+    private Loop.@Nullable Timer nextSlice;
+    private boolean ended;
+    /** Whether a producer with flow control has parked a publish since none was parked. */
+    private boolean flowAware;
+
+    ParkedPublishLimiter(ProtocolConnection connection, ReadPauseTracker pauses) {
+        this.connection = connection;
+        this.pauses = pauses;
+    }
+
+    public boolean isEmpty() {
+        return producers.isEmpty();
+    }
+
+    boolean hasCapacity() {
+        return bytes < softLimit();
+    }
+
+    /** Whether reads are restricted, in which case the client must not be timed out. */
+    boolean isThrottlingReads() {
+        return switch (readState) {
+            case NORMAL -> false;
+            case STOPPED -> true;
+            case SLICE -> connection.loop().nanoTime() - sliceStartNanos < LONG_SLICE_NANOS;
+        };
+    }
+
+    private long softLimit() {
+        return Math.min(
+                flowAware ? FLOW_AWARE_LIMIT_BYTES : connection.limits().maxParkedBytes(),
+                connection.session().fairShareBytes());
+    }
+
+    void onParkedChanged(ParkingProducer producer, long deltaBytes, int deltaMessages) {
+        if (ended) {
+            return;
+        }
+        bytes += deltaBytes;
+        if (deltaMessages > 0) {
+            flowAware = producer.supportsFlow() || (flowAware && !isEmpty());
+            producers.add(producer);
+            onParked(producer, deltaBytes);
+        } else {
+            if (producer.parkedMessages() == 0) {
+                producers.remove(producer);
+            }
+            onUnparked(producer);
+        }
+    }
+
+    private void onParked(ParkingProducer producer, long addedBytes) {
+        long limit = softLimit();
+        full = bytes >= limit;
+        if (!nearLimit && bytes > limit / 2) {
+            nearLimit = true;
+            producers.forEach(each -> each.updateFlow(true));
+        } else {
+            producer.updateFlow(nearLimit);
+        }
+        BlockedReason reason = Objects.requireNonNull(producer.blockedReason());
+        if (reason.closesChannel() && bytes > limit && bytesOfOpenChannels() > limit) {
+            closeLargestProducer();
+        }
+        if (readState == ReadState.NORMAL && bytes > (reason.closesChannel() ? limit * HARD_LIMIT_FACTOR : limit)) {
+            hardLimit = reason.closesChannel() ? bytes : bytes + (HARD_LIMIT_FACTOR - 1) * limit;
+            stopReading();
+            connection.inbound().setFullAddress(describe(reason));
+            report(LogEvent.PRODUCER_READS_PAUSED, "Paused reading because of blocked " + producer.description(),
+                    reason);
+        }
+        if (readState == ReadState.SLICE) {
+            sliceLeft -= addedBytes;
+            if (sliceLeft <= 0) {
+                stopReading();
+            }
+        }
+    }
+
+    private void onUnparked(ParkingProducer producer) {
+        long resumeAt = softLimit() / 2;
+        if (bytes <= resumeAt) {
+            nearLimit = false;
+        }
+        if (readState != ReadState.NORMAL) {
+            if (bytes <= resumeAt) {
+                resumeReading();
+            } else if (readState == ReadState.STOPPED) {
+                scheduleSlice();
+            }
+        }
+        producer.updateFlow(nearLimit);
+        if (full && hasCapacity()) {
+            full = false;
+            // A channel whose stop has timed out may now be allowed one more publish.
+            producers.forEach(each -> each.updateFlow(nearLimit));
+        }
+        if (producer.parkedMessages() == 0) {
+            producer.onParkedDrained();
+        }
+        if (isEmpty()) {
+            connection.continueCloseLater();
+        }
+    }
+
+    // ---- the last resort
+
+    /** Publishes left by closed channels stay parked, but must not cause another channel to be closed. */
+    private long bytesOfOpenChannels() {
+        long sum = 0;
+        for (ParkingProducer each : producers) {
+            if (each.isOpen()) {
+                sum += each.parkedBytes();
+            }
+        }
+        return sum;
+    }
+
+    private void closeLargestProducer() {
+        ParkingProducer largest = null;
+        for (ParkingProducer each : producers) {
+            boolean larger = largest == null || each.parkedBytes() > largest.parkedBytes();
+            if (each.isOpen() && Objects.requireNonNull(each.blockedReason()).closesChannel() && larger) {
+                largest = each;
+            }
+        }
+        if (largest != null) {
+            BlockedReason reason = Objects.requireNonNull(largest.blockedReason());
+            report(LogEvent.PRODUCER_CLOSED, "Closed blocked " + largest.description(), reason);
+            largest.close(new BrokerError.AddressFull(
+                    reason.address(),
+                    reason.virtualHost(),
+                    reason.limit() + ", and the limit on blocked publishes is exceeded"));
+        }
+    }
+
+    private void stopReading() {
+        readState = ReadState.STOPPED;
+        pauses.add(Reason.FULL_ADDRESS);
+        scheduleSlice();
+    }
+
+    private void scheduleSlice() {
+        if (nextSlice == null && bytes < hardLimit) {
+            nextSlice = connection
+                    .loop()
+                    .schedule(connection.consumes() ? CONSUMERS_SLICE_PAUSE_NANOS : SLICE_PAUSE_NANOS, this::readSlice);
+        }
+    }
+
+    private void readSlice() {
+        nextSlice = null;
+        readState = ReadState.SLICE;
+        sliceStartNanos = connection.loop().nanoTime();
+        sliceLeft = Math.min(SLICE_BYTES, hardLimit - bytes);
+        pauses.remove(Reason.FULL_ADDRESS);
+    }
+
+    private void resumeReading() {
+        cancelSlice();
+        readState = ReadState.NORMAL;
+        pauses.remove(Reason.FULL_ADDRESS);
+        connection.inbound().setFullAddress(null);
+    }
+
+    private void cancelSlice() {
+        if (nextSlice != null) {
+            nextSlice.cancel();
+            nextSlice = null;
+        }
+    }
+
+    private void report(LogEvent event, String action, BlockedReason reason) {
+        long count = connection.limits().fullAddressLog().tryAcquire(connection.loop().nanoTime());
+        if (count > 0) {
+            connection.log().log(event,
+                    "{}: {}, and the client keeps publishing; {} bytes on this connection are waiting for capacity{}",
+                    action,
+                    describe(reason),
+                    bytes,
+                    count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)");
+        }
+    }
+
+    private static String describe(BlockedReason reason) {
+        return "address '" + reason.address() + "' in vhost '" + reason.virtualHost() + "' is full: " + reason.limit();
+    }
+
+    /** Stops tracking when the connection closes; the broker drops the parked publishes. */
+    void end() {
+        ended = true;
+        cancelSlice();
+    }
+}

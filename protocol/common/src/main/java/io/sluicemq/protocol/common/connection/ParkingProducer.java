@@ -1,0 +1,210 @@
+package io.sluicemq.protocol.common.connection;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.ConnectionDetails;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.Producer;
+import io.sluicemq.api.ProducerOperations;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A producer whose publishes to a full address are parked in the broker, while its other traffic continues. It tells
+ * the protocol when to stop and resume the client, and outlives its channel while it has parked publishes.
+ * {@link ParkedPublishLimiter} handles clients that keep publishing.
+ */
+@LoopOwned
+public abstract class ParkingProducer extends Producer {
+
+    /** How the client reacts to {@link #onFlowChanged}. */
+    public enum FlowSupport {
+        /** Only a read pause stops the client. */
+        NONE,
+        /** The client stops on request. It is not stopped for an address that is only briefly full. */
+        SIGNAL,
+        /** Like {@link #SIGNAL}, but a blocked send fails after 60 s, so one publish is allowed periodically. */
+        SIGNAL_WITH_TIMEOUT,
+        /** The client stops when its window is used up, so credit is withheld from the first parked publish. */
+        CREDIT
+    }
+
+    private static final long BLOCK_THRESHOLD_BYTES = 64 * 1024;
+    private static final int BLOCK_THRESHOLD_MESSAGES = 256;
+
+    /** Well below the send timeout of Qpid JMS, to allow for pauses in the client. */
+    private static final long MAX_STOP_NANOS = TimeUnit.SECONDS.toNanos(25);
+
+    private final ProtocolConnection connection;
+    private final FlowSupport support;
+    private final RecentPublishTargets targets = new RecentPublishTargets();
+
+    private long countedBytes;
+    private int countedMessages;
+    private boolean blocked;
+    private boolean throttled;
+    private boolean pausedReading;
+    private boolean stopped;
+    private boolean stopTimedOut;
+    private boolean allowOnePublish;
+    private Loop.@Nullable Timer stopTimer;
+
+    protected ParkingProducer(ProtocolConnection connection, FlowSupport support) {
+        super(connection.loop());
+        this.connection = connection;
+        this.support = support;
+    }
+
+    /** Must become false when {@link #close} is called. */
+    protected abstract boolean isOpen();
+
+    /** Stops or resumes the client. The values alternate, starting with false, while the producer is open. */
+    protected abstract void onFlowChanged(boolean active);
+
+    /** Closes the producer's channel because it exceeded the limit on parked publishes. */
+    protected abstract void close(BrokerError error);
+
+    /** Returns whether a read pause would delay only this producer. If so, it throttles {@link FlowSupport#NONE}. */
+    protected boolean isAloneOnConnection() {
+        return false;
+    }
+
+    /** Called when the last parked publish has been admitted or rejected. */
+    protected void onParkedDrained() {}
+
+    /** Returns the latest value of {@link #onFlowChanged}; initially true. */
+    public final boolean isFlowActive() {
+        return !stopped;
+    }
+
+    final boolean supportsFlow() {
+        return support != FlowSupport.NONE;
+    }
+
+    // ---- publishing
+
+    /** Calls {@link ProducerOperations#publish}. The caller seals the completion. */
+    public final int publish(Message message, @Nullable Completion completion) {
+        onPublished(message);
+        return connection.session().publish(message, completion, this);
+    }
+
+    /** Records a publish that does not pass through {@link #publish}, such as one in a transaction. */
+    public final void onPublished(Message message) {
+        targets.count(message.exchange(), message.routingKey());
+        connection.inbound().onPublished();
+    }
+
+    /** Explains a negative result of a publish. */
+    public final BrokerError refusal(int result, Message message) {
+        BrokerError.Kind kind = BrokerError.Kind.EXCHANGE;
+        String host = connection.session().virtualHost();
+        return switch (result) {
+            case BrokerSession.NO_EXCHANGE -> new BrokerError.NotFound(kind, message.exchange(), host);
+            case BrokerSession.INTERNAL_EXCHANGE ->
+                new BrokerError.NotAllowed(kind, message.exchange(), host, "cannot publish to an internal exchange");
+            case BrokerSession.MATCHING_LIMIT ->
+                new BrokerError.InvalidArgument(
+                        kind, message.exchange(), host, "message", BrokerSession.MATCHING_LIMIT_REASON);
+            case BrokerSession.NO_ACCESS -> accessError(message);
+            default -> throw new IllegalArgumentException("publish result is not an error: " + result);
+        };
+    }
+
+    private BrokerError accessError(Message message) {
+        for (List<String> keys : List.of(List.of(message.routingKey()), message.extraKeys(), message.hiddenKeys())) {
+            for (String key : keys) {
+                BrokerError error = connection.session().checkPublishAccess(message.exchange(), key);
+                if (error != null) {
+                    return error;
+                }
+            }
+        }
+        return new BrokerError.Unavailable("permissions changed while the message was being published");
+    }
+
+    /** Returns the recent destinations, for {@link ConnectionDetails.Channel#targets}. */
+    public final List<ConnectionDetails.Target> targets() {
+        return targets.list(description());
+    }
+
+    // ---- flow control
+
+    @Override
+    protected final void onParkedChanged() {
+        long bytes = parkedBytes() - countedBytes;
+        int messages = parkedMessages() - countedMessages;
+        countedBytes += bytes;
+        countedMessages += messages;
+        if (messages > 0) {
+            allowOnePublish = false;
+        }
+        connection.parkedPublishes().onParkedChanged(this, bytes, messages);
+    }
+
+    /** @param nearLimit whether the connection as a whole is close to its limit on parked bytes */
+    final void updateFlow(boolean nearLimit) {
+        boolean over = nearLimit
+                || support == FlowSupport.CREDIT
+                || parkedBytes() >= BLOCK_THRESHOLD_BYTES
+                || parkedMessages() >= BLOCK_THRESHOLD_MESSAGES;
+        blocked = parkedMessages() > 0 && (blocked || over);
+        allowOnePublish &= blocked;
+        signal();
+    }
+
+    @Override
+    protected final void onThrottleChanged(boolean throttle) {
+        throttled = throttle;
+        if (supportsFlow()) {
+            signal();
+        } else if (throttle && isOpen() && isAloneOnConnection()) {
+            pausedReading = true;
+            connection.pauses().add(Reason.THROTTLED);
+        } else if (!throttle && pausedReading) {
+            pausedReading = false;
+            connection.pauses().remove(Reason.THROTTLED);
+        }
+    }
+
+    private void signal() {
+        if (!supportsFlow() || !isOpen()) {
+            return;
+        }
+        if (stopTimedOut && connection.parkedPublishes().hasCapacity()) {
+            allowOnePublish = blocked;
+        }
+        boolean stop = throttled || (blocked && !allowOnePublish);
+        if (stop != stopped) {
+            stopped = stop;
+            cancelStopTimer();
+            if (stop && support == FlowSupport.SIGNAL_WITH_TIMEOUT) {
+                stopTimer = loop().schedule(MAX_STOP_NANOS, this::onStopTimeout);
+            }
+            onFlowChanged(!stop);
+        }
+    }
+
+    private void onStopTimeout() {
+        stopTimedOut = true;
+        signal();
+    }
+
+    private void cancelStopTimer() {
+        stopTimedOut = false;
+        if (stopTimer != null) {
+            stopTimer.cancel();
+            stopTimer = null;
+        }
+    }
+
+    /** Call when the producer's channel closes. Its parked publishes stay parked. */
+    public final void release() {
+        cancelStopTimer();
+    }
+}

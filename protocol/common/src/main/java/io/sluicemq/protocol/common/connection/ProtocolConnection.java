@@ -1,0 +1,497 @@
+package io.sluicemq.protocol.common.connection;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.ConnectionDetails;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.ProtocolEngine;
+import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.TransportConnection;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.ProtocolContext;
+import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+
+/**
+ * The lifecycle of a connection, from its first byte until its broker session is closed. A protocol adds the decoding
+ * and the frames that each transition sends.
+ *
+ * <p>Invariants: nothing is written after {@link Phase#CLOSED}. The broker session is closed once, after every channel
+ * is released and every delivery is settled.
+ */
+@LoopOwned
+public abstract class ProtocolConnection implements ProtocolEngine, SessionListener {
+
+    public enum Phase {
+        HANDSHAKE,
+        RUNNING,
+        /** The broker responds once all resources are released. */
+        CLOSING_BY_PEER,
+        /** The broker is waiting for the peer's response. */
+        CLOSING_BY_BROKER,
+        CLOSED
+    }
+
+    private final TransportConnection transport;
+    private final Loop loop;
+    private final ConnectionLogger log;
+    private final ConnectionLimits limits;
+    private final IdleMonitor idle;
+    private final ReadPauseTracker pauses;
+    private final InboundFlowControl inbound;
+    private final ParkedPublishLimiter parkedPublishes;
+    private final OutputScheduler output;
+    private final DeferredSettlementQueue lateSettlements;
+    private final ChunkedBodyTracker chunkedBodies = new ChunkedBodyTracker();
+    private final ConnectionReport report = new ConnectionReport();
+
+    private Phase phase = Phase.HANDSHAKE;
+    private Loop.Timer timeout;
+    private @Nullable BrokerSession session;
+    private int unreleasedChannels;
+    private int pendingCleanups;
+    private boolean releasing;
+    private boolean sessionClosing;
+
+    protected ProtocolConnection(TransportConnection transport, ProtocolContext context, Logger logger) {
+        this(
+                transport,
+                new ConnectionLogger(transport.loop(), transport.name(), context.handshakeLog(), logger),
+                ConnectionLimits.of(context));
+    }
+
+    @SuppressWarnings("this-escape") // the components only store the reference
+    protected ProtocolConnection(TransportConnection transport, ConnectionLogger log, ConnectionLimits limits) {
+        this.transport = transport;
+        this.loop = transport.loop();
+        this.log = log;
+        this.limits = limits;
+        this.idle = new IdleMonitor(transport, this::sendHeartbeat, this::onIdleTimeout);
+        this.pauses = new ReadPauseTracker(transport, this::onReadsPaused, idle::onRead);
+        this.inbound = new InboundFlowControl(this, pauses);
+        this.parkedPublishes = new ParkedPublishLimiter(this, pauses);
+        this.output = new OutputScheduler(transport);
+        this.lateSettlements = new DeferredSettlementQueue(loop, this::closeSessionIfReleased);
+        this.timeout = loop.schedule(limits.handshakeTimeout().toNanos(), this::onHandshakeTimeout);
+    }
+
+    // ---- implemented by the protocol
+
+    /** Processes complete frames while {@link #canRead} is true, and returns the number of commands among them. */
+    protected abstract int decode(ByteBuf in);
+
+    /** Returns a snapshot of the channels, ordered by number. */
+    protected abstract List<? extends ProtocolChannel> channels();
+
+    /** Called only while the connection is writable. */
+    protected abstract void sendHeartbeat();
+
+    /** Reports a shutdown or an operator's request, then calls {@link #awaitCloseResponse} or {@link #close}. */
+    protected abstract void closeForced(String reason);
+
+    /** Responds to the peer's close. Its exclusive queues are deleted by now, and the socket closes next. */
+    protected abstract void sendCloseResponse();
+
+    /** Called once, when either side starts to close the connection. */
+    protected void onClosing() {}
+
+    /** Called after all channels are stopped and before they are released. */
+    protected void onChannelsStopped() {}
+
+    /** Returns whether commands that preceded the peer's close are incomplete; see {@link #continueClose}. */
+    protected boolean hasIncompleteCommands() {
+        return false;
+    }
+
+    /** Lets a decoder that does not check {@link #canRead} stop after the current frame. */
+    protected void onReadsPaused() {}
+
+    /** Called when an alarm or a full address blocks the whole connection, and with null when neither does. */
+    protected void onBlockedChanged(@Nullable String reason) {}
+
+    /** Returns whether a resource alarm affects this client. */
+    protected boolean hasProducers() {
+        return inbound.hasPublished();
+    }
+
+    /** Names the connection's state in log lines. */
+    protected String stateName() {
+        return phase.name().toLowerCase(Locale.ROOT);
+    }
+
+    protected void onIdleTimeout() {
+        log.log(LogEvent.IDLE_TIMEOUT, "Idle timeout: no data from the client for {} ms", idle.timeoutMillis());
+        abort();
+    }
+
+    protected void onHandshakeTimeout() {
+        log.log(
+                LogEvent.HANDSHAKE_TIMEOUT,
+                "Handshake timeout after {} s in state {}; closing connection",
+                limits.handshakeTimeout().toSeconds(),
+                stateName());
+        abort();
+    }
+
+    // ---- components
+
+    public final TransportConnection transport() {
+        return transport;
+    }
+
+    public final Loop loop() {
+        return loop;
+    }
+
+    public final ConnectionLogger log() {
+        return log;
+    }
+
+    public final ConnectionLimits limits() {
+        return limits;
+    }
+
+    public final IdleMonitor idle() {
+        return idle;
+    }
+
+    public final ReadPauseTracker pauses() {
+        return pauses;
+    }
+
+    public final InboundFlowControl inbound() {
+        return inbound;
+    }
+
+    public final ParkedPublishLimiter parkedPublishes() {
+        return parkedPublishes;
+    }
+
+    public final OutputScheduler output() {
+        return output;
+    }
+
+    public final ConnectionReport report() {
+        return report;
+    }
+
+    /** Returns the broker session. Must not be called before {@link #open}. */
+    public final BrokerSession session() {
+        return Objects.requireNonNull(session);
+    }
+
+    /** Returns whether the broker session exists and still accepts calls. */
+    public final boolean hasSession() {
+        return session != null && !sessionClosing;
+    }
+
+    public final Phase phase() {
+        return phase;
+    }
+
+    /** Returns whether the connection is open and neither side has begun to close it. */
+    public final boolean running() {
+        return phase == Phase.RUNNING;
+    }
+
+    public final boolean isClosing() {
+        return phase != Phase.HANDSHAKE && phase != Phase.RUNNING;
+    }
+
+    @Override
+    public final ConnectionDetails details() {
+        return report.details(this);
+    }
+
+    // ---- opening
+
+    /** Ends the handshake. If the connection is already closing, closes the session instead and returns false. */
+    public final boolean open(BrokerSession connected) {
+        if (phase != Phase.HANDSHAKE) {
+            connected.close(Callback.always(() -> {}));
+            return false;
+        }
+        session = connected;
+        timeout.cancel();
+        phase = Phase.RUNNING;
+        log.onOpened();
+        return true;
+    }
+
+    /** Counts a new channel until {@link #onChannelReleased}, or returns the limit that forbids it. */
+    public final @Nullable BrokerError admitChannel() {
+        BrokerError refusal = session().openChannel();
+        if (refusal == null) {
+            unreleasedChannels++;
+        }
+        return refusal;
+    }
+
+    public final void onChannelReleased() {
+        unreleasedChannels--;
+        session().onChannelsChanged(-1);
+        closeSessionIfReleased();
+    }
+
+    public final int channelCount() {
+        return unreleasedChannels;
+    }
+
+    final boolean consumes() {
+        return channels().stream().anyMatch(ProtocolChannel::consumes);
+    }
+
+    // ---- input
+
+    @Override
+    public final void input(ByteBuf in) {
+        idle.onRead();
+        transport.onCommandsRead(canRead() ? decode(in) : 0);
+        if (phase == Phase.CLOSED) {
+            in.skipBytes(in.readableBytes());
+        }
+        inbound.onBatchProcessed();
+    }
+
+    public final boolean canRead() {
+        return !pauses.any() && phase != Phase.CLOSED;
+    }
+
+    /** Returns whether the broker is restricting reads, in which case the client must not be timed out. */
+    public final boolean readingPaused() {
+        return !transport.isReading() || parkedPublishes.isThrottlingReads();
+    }
+
+    @Override
+    public final void onResourceAlarm(String reason) {
+        inbound.onAlarmRaised(reason);
+    }
+
+    @Override
+    public final void onResourceAlarmCleared() {
+        inbound.onAlarmCleared();
+        resumeChannels();
+    }
+
+    @Override
+    public final void onYield(boolean yielding) {
+        if (yielding) {
+            pauses.add(Reason.YIELDING);
+        } else {
+            pauses.remove(Reason.YIELDING);
+            resumeChannels();
+        }
+    }
+
+    private void resumeChannels() {
+        channels().forEach(ProtocolChannel::resume);
+    }
+
+    // ---- output
+
+    /** Returns the output buffer. Callers write complete frames immediately and do not retain it. */
+    public final ByteBuf out() {
+        idle.onWrite();
+        return transport.out();
+    }
+
+    /** Queues a large body after the bytes already buffered. It counts as message memory until it is written. */
+    public final void write(FramedBody frames) {
+        idle.onWrite();
+        if (phase != Phase.CLOSED) {
+            transport.write(chunkedBodies.track(frames, session()));
+        }
+    }
+
+    /** Returns the total bytes of large bodies passed to the socket. */
+    public final long sentBodyBytes() {
+        return chunkedBodies.sentBytes();
+    }
+
+    /** A response can be much larger than its request, so request processing stops until the client reads it. */
+    public final void onLargeResponse() {
+        if (!transport.isWritable()) {
+            pauses.add(Reason.OUTPUT);
+        }
+    }
+
+    @Override
+    public final void writabilityChanged() {
+        flushed();
+    }
+
+    @Override
+    public final void flushed() {
+        if (!transport.isReading()) {
+            idle.onRead(); // the transport may resume reading next
+        }
+        // Release windows first: a large message can keep the socket unwritable long after earlier deliveries left.
+        output.releaseWindows();
+        output.pump();
+        if (pauses.has(Reason.OUTPUT) && transport.isWritable()) {
+            pauses.remove(Reason.OUTPUT);
+            resumeChannels();
+        }
+        output.releaseWindows();
+    }
+
+    /** Settles a delivery in a later iteration, which is safe while its queue is dispatching. */
+    public final void settleLater(Delivery delivery, Delivery.Outcome outcome) {
+        lateSettlements.add(delivery, outcome);
+    }
+
+    // ---- closing
+
+    @Override
+    public final void shutdown(String reason) {
+        onCloseRequested(reason);
+    }
+
+    @Override
+    public final void onCloseRequested(String reason) {
+        if (phase == Phase.HANDSHAKE) {
+            close();
+        } else if (!releasing && phase != Phase.CLOSED) {
+            // This includes a peer's deferred close: a normal response would imply that everything was processed.
+            closeForced(reason);
+        }
+    }
+
+    @Override
+    public void onOutputStalled(String reason) {
+        abort(); // a close frame would wait behind the unsent body
+    }
+
+    /** Call after sending a close frame, and call {@link #close} when the response arrives. */
+    public final void awaitCloseResponse() {
+        if (phase != Phase.CLOSED) {
+            enter(Phase.CLOSING_BY_BROKER);
+            timeout = loop.schedule(limits.closeTimeout().toNanos(), this::onCloseTimeout);
+            pauses.end(true);
+            parkedPublishes.end();
+            release();
+        }
+    }
+
+    private void onCloseTimeout() {
+        log.debug("Close timeout: no response from the client in {} s", limits.closeTimeout().toSeconds());
+        abort();
+    }
+
+    /** Handles the peer's close. Its blocked publishes and incomplete commands finish first. */
+    public final void onPeerClose() {
+        if (!isClosing()) {
+            enter(Phase.CLOSING_BY_PEER);
+            continueClose();
+        }
+    }
+
+    /** Continues the peer's close, if there is one. Call when {@link #hasIncompleteCommands} may have changed. */
+    public final void continueClose() {
+        if (phase == Phase.CLOSING_BY_PEER && !hasIncompleteCommands() && parkedPublishes.isEmpty()) {
+            release();
+        }
+    }
+
+    /** Like {@link #continueClose}, after this iteration's confirms have been written. */
+    public final void continueCloseLater() {
+        if (phase == Phase.CLOSING_BY_PEER) {
+            loop.execute(this::continueClose);
+        }
+    }
+
+    /** Closes the socket after flushing pending output. */
+    public final void close() {
+        markClosed();
+        transport.close();
+        release();
+    }
+
+    /** Closes the socket immediately. */
+    public final void abort() {
+        markClosed();
+        transport.abort();
+        release();
+    }
+
+    @Override
+    public final void closed() {
+        markClosed();
+        chunkedBodies.onClosed();
+        release();
+    }
+
+    private void enter(Phase closing) {
+        boolean first = !isClosing();
+        phase = closing;
+        timeout.cancel();
+        if (first) {
+            onClosing();
+        }
+    }
+
+    private void markClosed() {
+        pauses.end(false);
+        parkedPublishes.end();
+        idle.stop();
+        enter(Phase.CLOSED);
+    }
+
+    private void release() {
+        if (!releasing) {
+            releasing = true;
+            output.stop();
+            beginCleanup();
+            releaseChannels();
+            endCleanup();
+        }
+    }
+
+    /** Stops all channels before releasing any, so that a message requeued by one is not delivered on another. */
+    protected void releaseChannels() {
+        List<? extends ProtocolChannel> stopped =
+                channels().stream().filter(ProtocolChannel::stop).toList();
+        if (session != null) {
+            session.abortBlockedPublishes();
+            onChannelsStopped();
+        }
+        stopped.forEach(ProtocolChannel::release);
+    }
+
+    /** Keeps the broker session open until the matching {@link #endCleanup}. */
+    public final void beginCleanup() {
+        pendingCleanups++;
+    }
+
+    public final void endCleanup() {
+        pendingCleanups--;
+        closeSessionIfReleased();
+    }
+
+    private void closeSessionIfReleased() {
+        if (!releasing || sessionClosing || unreleasedChannels + pendingCleanups > 0 || !lateSettlements.isEmpty()) {
+            return;
+        }
+        sessionClosing = true;
+        if (session == null) {
+            onSessionClosed();
+        } else {
+            session.close(Callback.always(this::onSessionClosed));
+        }
+    }
+
+    private void onSessionClosed() {
+        if (phase == Phase.CLOSING_BY_PEER) {
+            sendCloseResponse();
+            close();
+        }
+    }
+}

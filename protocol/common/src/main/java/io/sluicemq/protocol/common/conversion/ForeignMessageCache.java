@@ -1,0 +1,43 @@
+package io.sluicemq.protocol.common.conversion;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.OutputHold;
+import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.PortableMessage.Body;
+import io.sluicemq.base.SharedArrayCache;
+import java.util.function.BiFunction;
+
+/**
+ * Converts messages of other protocols. All consumers of a message share a large body that the conversion had to copy,
+ * so fan-out does not multiply its memory. Thread-safe.
+ *
+ * @param <H> the converted header: immutable, the same for all deliveries, and without a reference to the message
+ */
+public final class ForeignMessageCache<H> {
+
+    public record Converted<H>(H header, Body.Data body) {}
+
+    private record Layout<H>(H header, int from, int length) {}
+
+    private final SharedArrayCache<Message, Layout<H>> bodies = new SharedArrayCache<>();
+    private final BiFunction<Message, PortableMessage, Converted<H>> converter;
+
+    public ForeignMessageCache(BiFunction<Message, PortableMessage, Converted<H>> converter) {
+        this.converter = converter;
+    }
+
+    public Converted<H> convert(Message message) {
+        boolean large = message.bodyBytes() >= OutputHold.MIN_BYTES;
+        byte[] shared = large ? bodies.get(message) : null;
+        if (shared == null) {
+            Converted<H> converted = converter.apply(message, message.format().toPortable(message));
+            Body.Data body = converted.body();
+            if (!large || body.length() == 0 || body.bytes() == message.body()) {
+                return converted;
+            }
+            shared = bodies.share(message, body.bytes(), new Layout<>(converted.header(), body.from(), body.length()));
+        }
+        Layout<H> layout = bodies.metadataOf(shared);
+        return new Converted<>(layout.header(), new Body.Data(shared, layout.from(), layout.length()));
+    }
+}
