@@ -186,6 +186,9 @@ class DocLintTest {
     private static String sources(String name) {
         try {
             String text = Files.readString(DocPage.ROOT.resolve("test/run"));
+            if (Pattern.compile("(?m)^" + name + " +all +- ").matcher(text).find()) {
+                return text; // a command without a main class
+            }
             Matcher type = Pattern.compile("(?m)^" + name + " +\\w+ +(io\\.sluicemq\\.[a-z.]+)\\.([A-Z]\\w+)")
                     .matcher(text);
             StringBuilder all = new StringBuilder(text);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
@@ -26,6 +27,7 @@ class IdleConnectionsCampaignTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldFailAboveALimit() {
         assertThat(run("--connections", "1", "--channels", "1", "--messages", "1", "--max-heap-mib", "1")).isEqualTo(1);
         assertThat(output.toString(StandardCharsets.UTF_8)).contains("Limit exceeded.");

@@ -6,9 +6,11 @@ import io.sluicemq.campaign.many.ManyQueuesCampaign;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A short run of the campaign. */
+@Tag("extended")
 class ManyQueuesCampaignTest {
 
     @Test

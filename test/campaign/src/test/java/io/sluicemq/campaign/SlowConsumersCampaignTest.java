@@ -6,9 +6,11 @@ import io.sluicemq.campaign.slow.SlowConsumersCampaign;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A short run of the campaign. */
+@Tag("extended")
 class SlowConsumersCampaignTest {
 
     private final ByteArrayOutputStream output = new ByteArrayOutputStream();

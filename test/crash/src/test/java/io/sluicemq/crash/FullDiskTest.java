@@ -21,6 +21,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -214,6 +215,7 @@ class FullDiskTest {
 
     /** Acknowledging a few messages barely grows the journal, but must still free disk space. */
     @Test
+    @Tag("extended")
     void shouldResumeWhenFewLargeMessagesAreTaken() throws Exception {
         mountSmallDisk();
         try (KillableBrokerProcess broker = start("0")) {
@@ -249,6 +251,7 @@ class FullDiskTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldResumeWhenSpaceIsFreedExternally() throws Exception {
         mountSmallDisk();
         disk.fill(8 << 20);

@@ -30,6 +30,7 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.LoggerFactory;
@@ -40,6 +41,7 @@ import org.slf4j.LoggerFactory;
  * <p>Kills a broker with several segments, then truncates or zeroes the journal at many offsets in its last 64 KiB.
  * Each case opens the store; a few start a whole broker. {@code -Dcrash.cuts=5000} tries more offsets.
  */
+@Tag("extended")
 class JournalTruncationTest {
 
     private static final int CUTS = Integer.getInteger("crash.cuts", 100);

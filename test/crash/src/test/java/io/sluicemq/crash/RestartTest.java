@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -102,6 +103,7 @@ class RestartTest {
      */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
+    @Tag("extended")
     void shouldNotJournalTransientMessages(boolean graceful) throws Exception {
         int messages = Integer.getInteger("crash.transient", 5_000);
         try (KillableBrokerProcess broker = start()) {
@@ -133,6 +135,7 @@ class RestartTest {
 
     /** Recovery must not dead-letter messages before all target queues exist. */
     @Test
+    @Tag("extended")
     void shouldDeadLetterMessagesThatExpiredDuringDowntime() throws Exception {
         int queues = 300;
         int ttlMillis = 4_000;

@@ -30,6 +30,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.LongStream;
 import org.apache.qpid.jms.JmsConnectionFactory;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -326,6 +327,7 @@ class StorageFaultTest {
 
     @ParameterizedTest
     @CsvSource({"3, 32, 1, 20000", "7, 12, 1, 20000", "3, 32, 4, 1100000"})
+    @Tag("extended")
     void shouldCompactAndResumeWhenFull(int keptOfTen, long maxMebibytes, long segmentMebibytes, int bytes)
             throws Exception {
         SluiceMQBuilder builder = InProcessBroker.builder(data)

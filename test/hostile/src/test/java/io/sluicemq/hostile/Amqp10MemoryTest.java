@@ -26,6 +26,7 @@ import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -225,11 +226,13 @@ class Amqp10MemoryTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldCarryAHundredMebibytesThatAreTransient() throws Exception {
         shouldCarryAHundredMebibytes(false);
     }
 
     @Test
+    @Tag("extended")
     void shouldCarryAHundredMebibytesThatAreDurable() throws Exception {
         shouldCarryAHundredMebibytes(true);
     }
@@ -246,6 +249,7 @@ class Amqp10MemoryTest {
 
     /** Several links on several connections start 100 MiB transfers and never finish. Only they may be affected. */
     @Test
+    @Tag("extended")
     void shouldBoundMemoryOfUnfinishedMessages() throws Exception {
         broker = ForkedBroker.start("-Xmx128m", ChildJvm.QUICK_JIT);
         List<Thread> floods = new ArrayList<>();
@@ -280,6 +284,7 @@ class Amqp10MemoryTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldBoundDeliveriesToNonReadingPeers() throws Exception {
         broker = ForkedBroker.start("-Xmx128m", ChildJvm.QUICK_JIT);
         Amqp10HostileClient publisher = peer(0).attachSender(0, "q");

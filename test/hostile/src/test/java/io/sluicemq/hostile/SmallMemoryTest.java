@@ -16,6 +16,7 @@ import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -106,6 +107,7 @@ class SmallMemoryTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldBlockPublisherAndStillDrain() throws Exception {
         int messages = 400_000;
         Thread flood =
@@ -146,6 +148,7 @@ class SmallMemoryTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldBoundRepliesThatAreNotRead() throws IOException {
         Amqp091HostileClient server = publisher();
         Amqp091HostileClient client = peer(SMALL_RECEIVE_BUFFER);
@@ -174,6 +177,7 @@ class SmallMemoryTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldCountTheEntriesOfAFanOut() throws IOException {
         Amqp091HostileClient publisher = publisher();
         publisher.send(RawFrames.exchangeDeclare(1, "f", "fanout", none -> {}, false, false, false, false, false));
@@ -189,6 +193,7 @@ class SmallMemoryTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldBoundAnEndlessTransaction() throws Exception {
         Amqp091HostileClient publisher = publisher();
         publisher.send(RawFrames.txSelect(1));
@@ -202,6 +207,7 @@ class SmallMemoryTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldBoundInputOfHundredsOfBlockedPublishers() throws IOException {
         flood(publisher(), many(RawFrames.message(1, "", "q", new byte[50_000], 100_000), 10), 200);
         awaitBlocked();
@@ -214,6 +220,7 @@ class SmallMemoryTest {
 
     /** Eight concurrent messages that do not fit in memory together, delivered to clients that do not read. */
     @Test
+    @Tag("extended")
     void shouldAdmitLargeMessagesSequentially() throws Exception {
         int size = 25 << 20;
         List<Thread> floods = new ArrayList<>();
@@ -245,6 +252,7 @@ class SmallMemoryTest {
 
     /** Netty 4.2.18 stops polling a socket that is half-closed while reads are paused. */
     @Test
+    @Tag("extended")
     void shouldReadAllInputOfBlockedPublisherAfterHalfClose() throws Exception {
         flood(publisher(), RawFrames.message(1, "", "q", new byte[100_000], 100_000), 10_000);
         awaitBlocked();

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -30,11 +31,13 @@ class OtherBrokersIT {
     }
 
     @TestFactory
+    @Tag("extended")
     Stream<DynamicTest> shouldLinkToActiveMq() throws Exception {
         return scenarios(new ActiveMqPeer(directory));
     }
 
     @TestFactory
+    @Tag("extended")
     Stream<DynamicTest> shouldLinkToBrokerJ() throws Exception {
         return scenarios(new BrokerJPeer(directory));
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Verifies that the simulation detects deliberately injected bugs. */
@@ -31,6 +32,7 @@ class SeededBugTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldDetectADoubleRelease() {
         Outcome outcome = withFaultyLoops(FaultyLoop.Bug.DOUBLE_RELEASE);
         outcome.assertMostlyFound();
@@ -40,6 +42,7 @@ class SeededBugTest {
 
     /** Rarely observable: most links spend their credit before quiescence. */
     @Test
+    @Tag("extended")
     void shouldDetectALostCreditRecall() {
         String violation = "despite idle credit for";
         Outcome outcome = withFaultyLoops(FaultyLoop.Bug.LOST_RECALL, 3 * SEEDS,

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.fail;
 
 import java.util.SplittableRandom;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -15,7 +16,7 @@ class SimulationTest {
     private static final long STEPS = 2000;
 
     @ParameterizedTest
-    @ValueSource(longs = {1, 101, 201, 301})
+    @ValueSource(longs = 1)
     void shouldKeepItsGuaranteesUnderAnySchedule(long first) {
         for (long seed = first; seed < first + 20; seed++) {
             run(seed, false);
@@ -23,7 +24,7 @@ class SimulationTest {
     }
 
     @ParameterizedTest
-    @ValueSource(longs = {1001, 1101})
+    @ValueSource(longs = 1001)
     void shouldRespectLimitsAndLoseNoWakeUp(long first) {
         SimulationStatistics statistics = new SimulationStatistics();
         for (long seed = first; seed < first + 25; seed++) {
@@ -41,7 +42,7 @@ class SimulationTest {
 
     /** Consumers have limits and are drained, and some messages are delayed. */
     @ParameterizedTest
-    @ValueSource(longs = {2001, 2101})
+    @ValueSource(longs = 2001)
     void shouldKeepToTheCreditOfConsumersAndToDelays(long first) {
         for (long seed = first; seed < first + 25; seed++) {
             run(seed, seed % 2 == 0, true, false);
@@ -49,11 +50,20 @@ class SimulationTest {
     }
 
     @ParameterizedTest
-    @ValueSource(longs = {3001, 3101})
+    @ValueSource(longs = 3001)
     void shouldRespectGroupsFiltersAndBrowsers(long first) {
         for (long seed = first; seed < first + 25; seed++) {
             run(seed, seed % 2 == 0, seed % 3 == 0, true);
         }
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldPassFurtherSeeds() {
+        LongStream.of(101, 201, 301).forEach(this::shouldKeepItsGuaranteesUnderAnySchedule);
+        shouldRespectLimitsAndLoseNoWakeUp(1101);
+        shouldKeepToTheCreditOfConsumersAndToDelays(2101);
+        shouldRespectGroupsFiltersAndBrowsers(3101);
     }
 
     /** Uses the seeds whose profiles have the least memory and the largest messages. */

@@ -23,6 +23,7 @@ import java.util.Enumeration;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -82,6 +83,7 @@ class JmsBrowsersTest {
 
     @Test
     @Spec("1.0 §3.5.7")
+    @Tag("extended")
     void shouldBrowseWhileOthersConsume(InteropFixture lab) throws Exception {
         Queue queue = QpidJmsClient.queue(lab);
         Connection connection = QpidJmsClient.connect(lab);

@@ -42,6 +42,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.apache.qpid.jms.JmsQueue;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -150,6 +151,7 @@ class JmsConnectionsTest {
     @Test
     @Spec({"1.0 §2.6.2", "1.0 §2.6.6"})
     @BugReport("rabbitmq/rabbitmq-server#2589")
+    @Tag("extended")
     void shouldReopenLinksToAnAddressUsedBefore(InteropFixture lab) throws Exception {
         Queue queue = QpidJmsClient.queue(lab);
         Topic topic = QpidJmsClient.topic(lab);
@@ -181,6 +183,7 @@ class JmsConnectionsTest {
     @Test
     @Spec({"1.0 §2.5.6", "1.0 §2.8.10"})
     @BugReport({"rabbitmq/rabbitmq-server#13574", "QPID-7739 (Broker-J)"})
+    @Tag("extended")
     void shouldDeliverMoreThan65536Messages(InteropFixture lab) throws Exception {
         Queue queue = new JmsQueue(lab.queue());
         Connection connection = QpidJmsClient.connect(lab, "jms.prefetchPolicy.all=32767",

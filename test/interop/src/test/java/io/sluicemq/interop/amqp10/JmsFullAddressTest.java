@@ -42,6 +42,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import org.apache.qpid.jms.JmsQueue;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -301,6 +302,7 @@ class JmsFullAddressTest {
     @Test
     @Spec({"1.0 §3.4.3", "1.0 §2.6.14"})
     @BugReport("ARTEMIS-4982")
+    @Tag("extended")
     void shouldNotLeakRejectedLargeMessages(@TempDir Path data) throws Exception {
         Queue queue = new JmsQueue("orders");
         long before;

@@ -24,6 +24,7 @@ import jakarta.jms.Session;
 import java.util.ArrayList;
 import java.util.Enumeration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -59,6 +60,7 @@ class JmsSelectorsTest {
                 "JMSMessageID LIKE 'ID:%'", "JMSXGroupID = 'g'", "JMSXGroupSeq = 3", "i = 70000.0", "i > 6.9e4"
             })
     @Spec("1.0 §3.5.8")
+    @Tag("extended")
     void shouldSelectByPropertiesOfAllTypes(String selector, InteropFixture lab) throws Exception {
         Queue queue = QpidJmsClient.queue(lab);
         Connection connection = QpidJmsClient.connect(lab);

@@ -28,6 +28,7 @@ import jakarta.jms.Topic;
 import jakarta.jms.TransactionRolledBackException;
 import java.util.Map;
 import org.apache.qpid.jms.JmsQueue;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -225,6 +226,7 @@ class JmsTransactionsTest {
     @Test
     @Spec({"1.0 §4.2", "1.0 §2.6.7"})
     @BugReport("ARTEMIS-1039")
+    @Tag("extended")
     void shouldRunManySmallTransactions(InteropFixture lab) throws Exception {
         Queue queue = QpidJmsClient.queue(lab);
         // On each rollback, Qpid JMS releases all prefetched messages.

@@ -34,6 +34,7 @@ import org.apache.qpid.protonj2.client.SenderOptions;
 import org.apache.qpid.protonj2.client.Tracker;
 import org.apache.qpid.protonj2.client.exceptions.ClientSendTimedOutException;
 import org.apache.qpid.protonj2.types.UnsignedLong;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -153,6 +154,7 @@ class ProtonCreditTest {
     @Test
     @Spec({"1.0 §2.5.6", "1.0 §2.6.7"})
     @BugReport({"rabbitmq/rabbitmq-server#13574", "QPID-7739 (Broker-J)"})
+    @Tag("extended")
     void shouldDeliverManyMessagesOnSingleCreditGrant(InteropFixture lab) throws Exception {
         String queue = lab.queue();
         Connection connection = ProtonClient.connect(lab);

@@ -27,6 +27,7 @@ import org.apache.qpid.protonj2.client.Sender;
 import org.apache.qpid.protonj2.client.Session;
 import org.apache.qpid.protonj2.client.Tracker;
 import org.apache.qpid.protonj2.client.exceptions.ClientTransactionRolledBackException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -80,6 +81,7 @@ class ProtonTransactionsTest {
     @Test
     @Spec({"1.0 §4.2", "1.0 §4.3", "1.0 §2.6.7"})
     @BugReport("ARTEMIS-1039")
+    @Tag("extended")
     void shouldRunSequentially(InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);
         Session session = ProtonClient.connect(lab).openSession();

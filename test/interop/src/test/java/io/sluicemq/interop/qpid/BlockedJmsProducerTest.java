@@ -22,6 +22,7 @@ import javax.jms.MessageConsumer;
 import javax.jms.MessageProducer;
 import javax.jms.Queue;
 import javax.jms.Session;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.parallel.Execution;
@@ -101,6 +102,7 @@ class BlockedJmsProducerTest {
      */
     @Test
     @Spec("0-9-1 channel.flow")
+    @Tag("extended")
     void shouldBlockASendBeyondTheClientTimeout() throws Exception {
         String name = "held";
         int messages = 10_000;

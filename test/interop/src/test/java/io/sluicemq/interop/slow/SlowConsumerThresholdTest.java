@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
@@ -189,6 +190,7 @@ class SlowConsumerThresholdTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldDisconnectExactlyTenSlowSubscribersOfAThousand() throws Exception {
         fixture.leave();
         fixture = SlowConsumerInteropFixture.start(builder -> builder.topic("stocks.us.*",

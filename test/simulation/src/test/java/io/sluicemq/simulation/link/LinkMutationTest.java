@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.lang.reflect.Method;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Removes each rule of the exactly-once protocol from the broker, and verifies that the simulation detects it. */
@@ -35,6 +36,7 @@ class LinkMutationTest {
     }
 
     @Test
+    @Tag("extended")
     void shouldDetectStoringAfterARefusal() throws Exception {
         assertDetects("lost", IGNORE_REFUSAL);
     }
