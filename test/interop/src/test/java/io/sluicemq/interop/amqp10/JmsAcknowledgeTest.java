@@ -43,27 +43,6 @@ class JmsAcknowledgeTest {
 
     @ParameterizedTest
     @ValueSource(ints = {Session.AUTO_ACKNOWLEDGE, Session.CLIENT_ACKNOWLEDGE, Session.DUPS_OK_ACKNOWLEDGE, INDIVIDUAL})
-    @Spec({"1.0 §2.6.12", "1.0 §3.4.2"})
-    void shouldRemoveAcknowledgedMessages(int mode, InteropFixture lab) throws Exception {
-        Queue queue = QpidJmsClient.queue(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        Session session = connection.createSession(mode);
-        send(session, queue, numbers(1, 50));
-        MessageConsumer consumer = session.createConsumer(queue);
-        for (int i = 1; i <= 50; i++) {
-            Message message = receive(consumer);
-            assertThat(text(message)).isEqualTo(Integer.toString(i));
-            assertThat(message.getJMSRedelivered()).isFalse();
-            assertThat(message.getIntProperty(DELIVERY_COUNT)).isEqualTo(1);
-            acknowledge(mode, message);
-        }
-        assertThat(consumer.receiveNoWait()).isNull();
-        connection.close();
-        assertThat(lab.depth(queue.getQueueName())).isZero();
-    }
-
-    @ParameterizedTest
-    @ValueSource(ints = {Session.AUTO_ACKNOWLEDGE, Session.CLIENT_ACKNOWLEDGE, Session.DUPS_OK_ACKNOWLEDGE, INDIVIDUAL})
     @Spec({"1.0 §2.6.9", "1.0 §2.6.12", "1.0 §3.4.2"})
     void shouldRemoveMessagesConsumedByListener(int mode, InteropFixture lab) throws Exception {
         Queue queue = QpidJmsClient.queue(lab);
@@ -162,24 +141,6 @@ class JmsAcknowledgeTest {
 
         MessageConsumer next = connection.createSession().createConsumer(queue);
         assertThat(texts(next, 4)).containsExactly("1", "3", "5", "6");
-        shouldBeEmpty(next);
-    }
-
-    @ParameterizedTest
-    @ValueSource(ints = {Session.CLIENT_ACKNOWLEDGE, INDIVIDUAL, Session.SESSION_TRANSACTED})
-    @Spec({"1.0 §2.5.5", "1.0 §2.6.6"})
-    void shouldRequeueInOrderOnSessionClose(int mode, InteropFixture lab) throws Exception {
-        Queue queue = QpidJmsClient.queue(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        send(connection.createSession(), queue, numbers(1, 100));
-        for (int i = 0; i < 5; i++) {
-            Session session = connection.createSession(mode);
-            MessageConsumer consumer = session.createConsumer(queue);
-            assertThat(texts(consumer, 10)).containsExactly(numbers(1, 10));
-            session.close();
-        }
-        MessageConsumer next = connection.createSession().createConsumer(queue);
-        assertThat(texts(next, 100)).containsExactly(numbers(1, 100));
         shouldBeEmpty(next);
     }
 

@@ -64,24 +64,6 @@ class JmsBrowsersTest {
     }
 
     @Test
-    @Spec({"1.0 §3.5.7", "1.0 §3.5.8"})
-    void shouldBrowseWithSelector(InteropFixture lab) throws Exception {
-        Queue queue = QpidJmsClient.queue(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        Session session = connection.createSession();
-        MessageProducer producer = session.createProducer(queue);
-        for (int i = 1; i <= 100; i++) {
-            Message message = session.createTextMessage(Integer.toString(i));
-            message.setIntProperty("n", i);
-            producer.send(message);
-        }
-        assertThat(browse(session.createBrowser(queue, "n BETWEEN 20 AND 22 OR n = 99")))
-                .containsExactly("20", "21", "22", "99");
-        assertThat(browse(session.createBrowser(queue, "n > 100"))).isEmpty();
-        assertThat(lab.depth(queue.getQueueName())).isEqualTo(100);
-    }
-
-    @Test
     @Spec("1.0 §3.5.7")
     @Tag("extended")
     void shouldBrowseWhileOthersConsume(InteropFixture lab) throws Exception {

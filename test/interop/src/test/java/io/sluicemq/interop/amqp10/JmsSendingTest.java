@@ -34,12 +34,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Random;
-import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.apache.qpid.jms.JmsQueue;
@@ -319,45 +315,6 @@ class JmsSendingTest {
                 .isInstanceOf(InvalidDestinationException.class);
         producer.send(topic, session.createTextMessage("still there"));
         assertThat(text(receive(subscriber))).isEqualTo("still there");
-    }
-
-    @Test
-    @Spec("1.0 §3.2.4")
-    void shouldGiveEachGroupToOneConsumer(InteropFixture lab) throws Exception {
-        Queue queue = QpidJmsClient.queue(lab);
-        Connection connection = QpidJmsClient.connect(lab, "jms.prefetchPolicy.all=10");
-        Map<String, Set<Integer>> consumers = new HashMap<>();
-        Map<String, List<Integer>> orders = new HashMap<>();
-        for (int i = 0; i < 3; i++) {
-            int consumer = i;
-            connection.createSession().createConsumer(queue).setMessageListener(message -> {
-                try {
-                    String group = message.getStringProperty("JMSXGroupID");
-                    synchronized (orders) {
-                        consumers.computeIfAbsent(group, key -> new HashSet<>()).add(consumer);
-                        orders.computeIfAbsent(group, key -> new ArrayList<>())
-                                .add(message.getIntProperty("JMSXGroupSeq"));
-                    }
-                } catch (JMSException e) {
-                    throw new IllegalStateException(e);
-                }
-            });
-        }
-        Session session = connection.createSession();
-        MessageProducer producer = session.createProducer(queue);
-        for (int i = 0; i < 300; i++) {
-            Message message = session.createTextMessage(Integer.toString(i));
-            message.setStringProperty("JMSXGroupID", "group " + i % 10);
-            message.setIntProperty("JMSXGroupSeq", i / 10);
-            producer.send(message);
-        }
-        InteropFixture.until("all have arrived", () -> {
-            synchronized (orders) {
-                return orders.values().stream().mapToInt(List::size).sum() == 300;
-            }
-        });
-        assertThat(consumers).hasSize(10).allSatisfy((group, each) -> assertThat(each).hasSize(1));
-        assertThat(orders).allSatisfy((group, order) -> assertThat(order).isSorted().hasSize(30));
     }
 
     @Test

@@ -24,7 +24,6 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Queue;
 import jakarta.jms.Session;
-import jakarta.jms.Topic;
 import jakarta.jms.TransactionRolledBackException;
 import java.util.Map;
 import org.apache.qpid.jms.JmsQueue;
@@ -163,46 +162,6 @@ class JmsTransactionsTest {
     }
 
     @Test
-    @Spec({"1.0 §4.3", "1.0 §4.4.4"})
-    void shouldCommitAndRollBackEmptyTransactions(InteropFixture lab) throws Exception {
-        Queue queue = QpidJmsClient.queue(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        Session session = transacted(connection);
-        for (int i = 0; i < 50; i++) {
-            session.commit();
-            session.rollback();
-        }
-        send(session, queue, "m");
-        session.commit();
-        MessageConsumer consumer = session.createConsumer(queue);
-        assertThat(text(receive(consumer))).isEqualTo("m");
-        session.commit();
-        shouldBeEmpty(consumer);
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"session", "connection"})
-    @Spec({"1.0 §4.2", "1.0 §4.4.2"})
-    void shouldRollBackOnClose(String ends, InteropFixture lab) throws Exception {
-        Queue from = QpidJmsClient.queue(lab);
-        Queue to = QpidJmsClient.queue(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        Connection other = QpidJmsClient.connect(lab);
-        send(other.createSession(), from, numbers(1, 10));
-        Session session = transacted(connection);
-        assertThat(texts(session.createConsumer(from), 5)).containsExactly(numbers(1, 5));
-        send(session, to, numbers(1, 5));
-        if (ends.equals("session")) {
-            session.close();
-        } else {
-            connection.close();
-        }
-        MessageConsumer consumer = other.createSession().createConsumer(from);
-        assertThat(texts(consumer, 10)).containsExactly(numbers(1, 10));
-        assertThat(lab.depth(to.getQueueName())).isZero();
-    }
-
-    @Test
     @Spec({"1.0 §4.2", "1.0 §4.4.2"})
     void shouldRollBackOnConnectionLoss(InteropFixture lab) throws Exception {
         Queue from = QpidJmsClient.queue(lab);
@@ -278,25 +237,6 @@ class JmsTransactionsTest {
             assertThat(text(receive(consumer))).isEqualTo(Integer.toString(i));
         }
         shouldBeEmpty(consumer);
-    }
-
-    @Test
-    @Spec("1.0 §4.4.1")
-    void shouldPublishToTopicsWithTheCommit(InteropFixture lab) throws Exception {
-        Topic topic = QpidJmsClient.topic(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        MessageConsumer one = connection.createSession().createConsumer(topic);
-        MessageConsumer two = connection.createSession().createConsumer(topic);
-        Session session = transacted(connection);
-        MessageProducer anonymous = session.createProducer(null);
-        anonymous.send(topic, session.createTextMessage("dropped"));
-        session.rollback();
-        anonymous.send(topic, session.createTextMessage("kept"));
-        shouldBeEmpty(one);
-        session.commit();
-        assertThat(text(receive(one))).isEqualTo("kept");
-        assertThat(text(receive(two))).isEqualTo("kept");
-        shouldBeEmpty(one);
     }
 
     @Test

@@ -10,6 +10,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.DefaultSaslConfig;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.interop.qpid.QpidClient;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.TestCertificates;
@@ -185,20 +186,15 @@ class TlsInteropTest {
     /** The client prefers EXTERNAL when offered, even if it has a user name and password. */
     @Test
     void shouldAuthenticateQpidJmsByCertificate() throws Exception {
-        System.setProperty("qpid.amqp.version", "0-91");
-        try {
-            String url = "amqp://x:y@/?brokerlist='tcp://127.0.0.1:" + broker.port("amqps")
-                    + "?ssl='true'&ssl_verify_hostname='false'&trust_store='" + certificates.trustStore()
-                    + "'&trust_store_password='" + TestCertificates.PASSWORD + "'&key_store='"
-                    + certificates.keyStore("ann") + "'&key_store_password='" + TestCertificates.PASSWORD
-                    + "'&retries='0''";
-            AMQConnection connection = new AMQConnection(url);
-            connection.start();
-            assertThat(connection.createSession(false, javax.jms.Session.AUTO_ACKNOWLEDGE)).isNotNull();
-            connection.close();
-        } finally {
-            System.clearProperty("qpid.amqp.version");
-        }
+        String url = "amqp://x:y@/?brokerlist='tcp://127.0.0.1:" + broker.port("amqps")
+                + "?ssl='true'&ssl_verify_hostname='false'&trust_store='" + certificates.trustStore()
+                + "'&trust_store_password='" + TestCertificates.PASSWORD + "'&key_store='"
+                + certificates.keyStore("ann") + "'&key_store_password='" + TestCertificates.PASSWORD
+                + "'&retries='0''";
+        AMQConnection connection = QpidClient.openUrl(url);
+        connection.start();
+        assertThat(connection.createSession(false, javax.jms.Session.AUTO_ACKNOWLEDGE)).isNotNull();
+        connection.close();
     }
 
     private static JmsConnectionFactory jms(String... options) {

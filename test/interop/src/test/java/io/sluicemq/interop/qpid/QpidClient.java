@@ -1,17 +1,27 @@
 package io.sluicemq.interop.qpid;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.sluicemq.campaign.BrokerUnderTest;
 import io.sluicemq.interop.lab.InteropFixture;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import javax.jms.Connection;
 import javax.jms.JMSException;
 import org.apache.qpid.client.AMQConnection;
+import org.apache.qpid.framing.ProtocolVersion;
 
 /** Opens Qpid JMS 0-x connections to the fixture's broker. */
 public final class QpidClient {
+
+    private static final Map<String, ProtocolVersion> VERSIONS = Map.of(
+            "0-8", ProtocolVersion.v0_8,
+            "0-9", ProtocolVersion.v0_9,
+            "0-91", ProtocolVersion.v0_91,
+            "0-10", ProtocolVersion.v0_10);
 
     private QpidClient() {}
 
@@ -30,9 +40,32 @@ public final class QpidClient {
         // this client sends the whole path as the virtual host
         String url = "amqp://" + broker.user() + ":" + broker.password() + "@" + (clientId == null ? "" : clientId)
                 + broker.virtualHost() + "?" + String.join("&", all);
-        Connection connection = new AMQConnection(url);
+        Connection connection = openUrl(url);
         lab.closing(connection::close);
         return connection;
+    }
+
+    /** Opens an AMQP 0-9-1 connection, not started. */
+    public static AMQConnection openUrl(String url) throws Exception {
+        return openUrl(url, "0-91");
+    }
+
+    /**
+     * Opens a connection, not started, and asserts its version, because the client silently falls back to another. The
+     * client reads the version from a system property, so all tests must connect through this method.
+     *
+     * @param version {@code 0-8}, {@code 0-9}, {@code 0-91} or {@code 0-10}
+     */
+    public static synchronized AMQConnection openUrl(String url, String version) throws Exception {
+        System.setProperty("qpid.amqp.version", version);
+        try {
+            AMQConnection connection = new AMQConnection(url);
+            Object negotiated = connection.getProtocolVersion();
+            assertThat(negotiated).as("negotiated version").isEqualTo(VERSIONS.get(version));
+            return connection;
+        } finally {
+            System.clearProperty("qpid.amqp.version");
+        }
     }
 
     /** Collects the exceptions reported to the connection's exception listener. */

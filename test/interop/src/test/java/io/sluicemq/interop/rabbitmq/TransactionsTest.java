@@ -23,38 +23,6 @@ import org.junit.jupiter.api.extension.ExtendWith;
 class TransactionsTest {
 
     @Test
-    @Spec({"0-9-1 tx.select", "0-9-1 tx.select-ok", "0-9-1 tx.commit", "0-9-1 tx.commit-ok"})
-    void shouldPublishAtCommit(InteropFixture lab) throws Exception {
-        String queue = lab.queue();
-        Channel channel = lab.channel();
-        channel.txSelect();
-        for (String number : numbers(1, 3)) {
-            channel.basicPublish("", queue, null, bytes(number));
-        }
-        channel.exchangeDeclarePassive("amq.direct");
-        assertThat(lab.depth(queue)).isZero();
-        channel.txCommit();
-        assertThat(lab.drain(queue)).containsExactly("1", "2", "3");
-        channel.txCommit();
-        channel.basicPublish("", queue, null, bytes("4"));
-        channel.txCommit();
-        assertThat(lab.drain(queue)).containsExactly("4");
-    }
-
-    @Test
-    @Spec({"0-9-1 tx.rollback", "0-9-1 tx.rollback-ok"})
-    void shouldDiscardPublishesOnRollback(InteropFixture lab) throws Exception {
-        String queue = lab.queue();
-        Channel channel = lab.channel();
-        channel.txSelect();
-        channel.basicPublish("", queue, null, bytes("1"));
-        channel.txRollback();
-        channel.basicPublish("", queue, null, bytes("2"));
-        channel.txCommit();
-        assertThat(lab.drain(queue)).containsExactly("2");
-    }
-
-    @Test
     @Spec("0-9-1 tx.select")
     void shouldDiscardPublishesOnChannelClose(InteropFixture lab) throws Exception {
         String queue = lab.queue();

@@ -39,19 +39,6 @@ class QpidPermissionsTest {
     }
 
     @Test
-    void shouldRefuseToConsume() throws Exception {
-        broker.grant("q", "q amq.direct", "");
-        Connection connection = broker.qpid(SecuredBroker.ANN, SecuredBroker.PASSWORD, "/");
-        try {
-            Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
-            assertThatThrownBy(() -> session.createConsumer(session.createQueue("q")))
-                    .isInstanceOf(JMSException.class).hasStackTraceContaining("access to");
-        } finally {
-            connection.close();
-        }
-    }
-
-    @Test
     void shouldRefuseToPublish() throws Exception {
         broker.grant("q", "", "q");
         Connection connection = broker.qpid(SecuredBroker.ANN, SecuredBroker.PASSWORD, "/");
@@ -64,19 +51,6 @@ class QpidPermissionsTest {
             assertThat(problems.poll(10, TimeUnit.SECONDS)).hasStackTraceContaining("write access to");
         } catch (JMSException e) {
             assertThat(e).hasStackTraceContaining("write access to");
-        } finally {
-            connection.close();
-        }
-    }
-
-    @Test
-    void shouldSendAndReceiveWithThePermissions() throws Exception {
-        broker.grant("q", "q amq.direct", "q amq.direct");
-        Connection connection = broker.qpid(SecuredBroker.ANN, SecuredBroker.PASSWORD, "/");
-        try {
-            Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
-            session.createProducer(session.createQueue("q")).send(session.createMessage());
-            assertThat(session.createConsumer(session.createQueue("q")).receive(10_000)).isNotNull();
         } finally {
             connection.close();
         }

@@ -5,6 +5,7 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserDirectory;
+import io.sluicemq.interop.qpid.QpidClient;
 import io.sluicemq.server.SluiceMQ;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -13,7 +14,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import javax.jms.JMSException;
-import org.apache.qpid.client.AMQConnection;
 import org.apache.qpid.jms.JmsConnectionFactory;
 
 /**
@@ -105,7 +105,7 @@ final class SecuredBroker implements AutoCloseable {
     javax.jms.Connection qpid(String user, String password, String virtualHost) throws Exception {
         String secret = password.replace(" ", "%20");
         // This client sends the whole path as the virtual host.
-        var connection = new AMQConnection("amqp://" + user + ":" + secret + "@" + virtualHost
+        var connection = QpidClient.openUrl("amqp://" + user + ":" + secret + "@" + virtualHost
                 + "?retries='0'&brokerlist='tcp://127.0.0.1:" + broker.amqpPort() + "?retries='0'&connectdelay='0''");
         try {
             connection.start();

@@ -1,0 +1,36 @@
+package io.sluicemq.interop.contract;
+
+import java.util.stream.Stream;
+
+/** The clients under test, which are the columns of the support table. */
+enum ContractClient {
+    RABBITMQ("RabbitMQ Java, AMQP 0-9-1", new RabbitMqContractDriver()),
+    QPID_JMS("Qpid JMS, AMQP 1.0", new QpidJmsContractDriver()),
+    QPID_0_8("Qpid JMS 0-x, AMQP 0-8", new LegacyQpidContractDriver("0-8")),
+    QPID_0_9("Qpid JMS 0-x, AMQP 0-9", new LegacyQpidContractDriver("0-9")),
+    QPID_0_9_1("Qpid JMS 0-x, AMQP 0-9-1", new LegacyQpidContractDriver("0-91")),
+    QPID_0_10("Qpid JMS 0-x, AMQP 0-10", new LegacyQpidContractDriver("0-10"));
+
+    final String title;
+    final ContractDriver driver;
+
+    ContractClient(String title, ContractDriver driver) {
+        this.title = title;
+        this.driver = driver;
+    }
+
+    boolean supports(ContractFeature feature) {
+        return !driver.unsupported().containsKey(feature);
+    }
+
+    /** Whether the comma-separated system property {@code contract.clients} names this client, or is not set. */
+    boolean isSelected() {
+        String names = System.getProperty("contract.clients", "");
+        return names.isEmpty() || Stream.of(names.split(",")).map(ContractClient::valueOf).toList().contains(this);
+    }
+
+    /** Whether selected clients are paired with this one even if it is not selected. */
+    boolean isReference() {
+        return this == RABBITMQ || this == QPID_JMS;
+    }
+}

@@ -1,0 +1,205 @@
+package io.sluicemq.interop.contract;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.campaign.BrokerResourceCounts;
+import io.sluicemq.interop.contract.ContractDestination.Kind;
+import io.sluicemq.interop.contract.ContractSession.Receiver;
+import io.sluicemq.server.AddressOptions;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.awaitility.core.ThrowingRunnable;
+
+/** One test's client, connections and destinations. The broker is empty before and after each test. */
+final class ContractFixture {
+
+    /** The limit for an expected event. Passing tests never wait for it. */
+    static final Duration TIMEOUT = Duration.ofSeconds(Long.getLong("contract.timeout", 15));
+
+    static final String SUBSCRIPTION = "subscription";
+
+    private static final AtomicInteger NAMES = new AtomicInteger();
+
+    final ContractClient client;
+
+    private final ContractBroker broker;
+    private final BrokerResourceCounts before;
+    private final String subscriberId = "subscriber" + NAMES.incrementAndGet();
+    private final List<ContractConnection> connections = new ArrayList<>();
+    private final List<String> queues = new ArrayList<>();
+    private boolean subscribed;
+
+    ContractFixture(ContractBroker broker, ContractClient client) {
+        this.broker = broker;
+        this.client = client;
+        before = BrokerResourceCounts.of(counters());
+    }
+
+    // ---- connections
+
+    ContractConnection connect() throws Exception {
+        return connect(client, false);
+    }
+
+    ContractConnection connect(ContractClient library, boolean confirmed) throws Exception {
+        return open(library, ContractBroker.USER, ContractBroker.PASSWORD, name("client"), confirmed);
+    }
+
+    /** Opens a connection with confirmed sends as another user. */
+    ContractConnection login(String user, String password) throws Exception {
+        return open(client, user, password, name("client"), true);
+    }
+
+    /** Opens a connection with the client ID that owns {@link #SUBSCRIPTION}. Only one can be open at a time. */
+    ContractConnection connectSubscriber() throws Exception {
+        return open(client, ContractBroker.USER, ContractBroker.PASSWORD, subscriberId, false);
+    }
+
+    private ContractConnection open(ContractClient library, String user, String password, String id, boolean confirmed)
+            throws Exception {
+        ContractConnection connection = library.driver.connect(
+                new ContractDriver.Settings(broker.server().amqpPort(), user, password, id, confirmed));
+        connections.add(connection);
+        return connection;
+    }
+
+    /** Opens a session with client acknowledgement on a new connection. */
+    ContractSession session() throws Exception {
+        return connect().session();
+    }
+
+    /** Like {@link #session}, but each send waits for the broker's outcome. */
+    ContractSession confirmedSession() throws Exception {
+        return connect(client, true).session();
+    }
+
+    JmsContractSession jmsSession() throws Exception {
+        return (JmsContractSession) session();
+    }
+
+    // ---- destinations
+
+    private static String name(String prefix) {
+        return prefix + NAMES.incrementAndGet();
+    }
+
+    ContractDestination queue() throws IOException {
+        return queue("queue", Map.of());
+    }
+
+    /** Declares a durable queue. */
+    ContractDestination queue(String prefix, Map<String, Object> arguments) throws IOException {
+        queues.add(broker.admin().queueDeclare(name(prefix), true, false, false, arguments).getQueue());
+        return ContractDestination.queue(queues.getLast());
+    }
+
+    ContractDestination topic() {
+        return new ContractDestination(Kind.TOPIC, name("topic"), null);
+    }
+
+    ContractDestination destination(Kind kind) throws IOException {
+        return kind == Kind.QUEUE ? queue() : topic();
+    }
+
+    /** Returns a destination that retains messages: a queue, or a topic with an offline durable subscription. */
+    ContractDestination retaining(Kind kind) throws Exception {
+        ContractDestination destination = destination(kind);
+        if (kind == Kind.TOPIC) {
+            ContractConnection connection = connectSubscriber();
+            connection.session().subscribeDurably(destination, SUBSCRIPTION);
+            connection.close();
+            subscribed = true;
+        }
+        return destination;
+    }
+
+    /** Consumes from a {@link #retaining} destination on a new connection. */
+    Receiver consumeRetained(ContractDestination destination) throws Exception {
+        return destination.kind() == Kind.QUEUE
+                ? session().consume(destination)
+                : connectSubscriber().session().subscribeDurably(destination, SUBSCRIPTION);
+    }
+
+    // ---- the broker
+
+    /** Replaces the address settings until the test ends. */
+    void configure(AddressOptions options) {
+        broker.server().addressSettings(List.of(options));
+    }
+
+    BrokerCounters counters() {
+        return broker.server().counters();
+    }
+
+    /** Waits until all queues together hold this many ready and unacknowledged messages. */
+    void awaitStored(long messages) {
+        eventually(() -> {
+            BrokerCounters now = counters();
+            assertThat(now.readyMessages() + now.unsettledMessages()).as("stored messages").isEqualTo(messages);
+        });
+    }
+
+    void awaitQueues(long count) {
+        eventually(() -> assertThat(counters().queues()).as("queues").isEqualTo(count));
+    }
+
+    /** Waits until a producer has a parked message or waits for credit. */
+    void awaitBlockedProducer() {
+        eventually(() -> {
+            if (counters().parkedMessages() == 0) {
+                assertThat(broker.server().addressStates()).anyMatch(address -> !address.waiting().isEmpty());
+            }
+        });
+    }
+
+    /** Closes all connections and restarts the broker on its data directory. */
+    void restart() throws Exception {
+        closeConnections();
+        broker.restart();
+    }
+
+    static void eventually(ThrowingRunnable assertion) {
+        await().pollInSameThread()
+                .dontCatchUncaughtExceptions()
+                .pollDelay(Duration.ZERO)
+                .pollInterval(Duration.ofMillis(5))
+                .atMost(TIMEOUT)
+                .untilAsserted(assertion);
+    }
+
+    static <T> Future<T> inBackground(Callable<T> action) {
+        FutureTask<T> task = new FutureTask<>(action);
+        Thread.ofPlatform().daemon().start(task);
+        return task;
+    }
+
+    private void closeConnections() throws Exception {
+        for (ContractConnection connection : connections) {
+            connection.close();
+        }
+    }
+
+    /** Removes what the test created and asserts that the broker leaked nothing. */
+    void cleanUp() throws Exception {
+        broker.server().addressSettings(List.of());
+        closeConnections();
+        if (subscribed) {
+            connectSubscriber().session().unsubscribe(SUBSCRIPTION);
+            closeConnections();
+        }
+        for (String queue : queues) {
+            broker.admin().queueDelete(queue);
+        }
+        eventually(() -> assertThat(BrokerResourceCounts.of(counters())).as("resources after the test").isEqualTo(before));
+        assertThat(broker.server().failedTasks()).as("failed event loop tasks").isZero();
+    }
+}

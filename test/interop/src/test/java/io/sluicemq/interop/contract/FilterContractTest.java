@@ -1,0 +1,161 @@
+package io.sluicemq.interop.contract;
+
+import static io.sluicemq.interop.lab.InteropFixture.numbers;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.interop.contract.ContractDestination.Kind;
+import io.sluicemq.interop.contract.ContractSession.Receiver;
+import io.sluicemq.interop.lab.Spec;
+import jakarta.jms.DeliveryMode;
+import jakarta.jms.JMSException;
+import jakarta.jms.Message;
+import jakarta.jms.Queue;
+import jakarta.jms.QueueBrowser;
+import jakarta.jms.TextMessage;
+import java.util.ArrayList;
+import java.util.Enumeration;
+import java.util.List;
+import java.util.Map;
+
+/** Selectors, no-local, browsers and message groups. */
+class FilterContractTest {
+
+    /** Sends the numbers in an inclusive range, each as the text and as the property {@code n}. */
+    private static void sendNumbers(ContractSession session, ContractDestination destination, int from, int to)
+            throws Exception {
+        for (int n = from; n <= to; n++) {
+            session.send(destination, ContractMessage.of(Integer.toString(n), Map.of("n", n)));
+        }
+    }
+
+    private static List<String> browse(JmsContractSession session, ContractDestination queue, String selector)
+            throws JMSException {
+        QueueBrowser browser = session.jms.createBrowser((Queue) session.resolve(queue), selector);
+        List<String> texts = new ArrayList<>();
+        for (Enumeration<?> messages = browser.getEnumeration(); messages.hasMoreElements(); ) {
+            texts.add(((TextMessage) messages.nextElement()).getText());
+        }
+        browser.close();
+        return texts;
+    }
+
+    @Contract(ContractFeature.SELECTORS)
+    @Spec({"0-9-1 basic.consume arguments", "1.0 §3.5.8"})
+    void shouldDeliverOnlyMatchingMessages(ContractFixture fixture, Kind kind) throws Exception {
+        ContractDestination destination = fixture.destination(kind);
+        JmsContractSession session = fixture.jmsSession();
+        Receiver receiver = session.consume(destination, "n = 2 OR n > 3", false);
+
+        sendNumbers(session, destination, 1, 5);
+
+        receiver.take("2", "4", "5");
+        if (kind == Kind.QUEUE) {
+            session.consume(destination).take("1", "3");
+        }
+        fixture.awaitStored(0);
+    }
+
+    @Contract(ContractFeature.SELECTORS)
+    @Spec("1.0 §3.5.8")
+    void shouldSelectByTheHeadersOfAnyClient(ContractFixture fixture, ContractClient peer) throws Exception {
+        ContractDestination queue = fixture.queue();
+        JmsContractSession sending = (JmsContractSession) fixture.connect(peer, false).session();
+        Message message = sending.jms.createTextMessage("match");
+        message.setJMSType("order");
+        message.setJMSCorrelationID("request-1");
+        message.setStringProperty("colour", "red");
+        message.setDoubleProperty("price", 2.5);
+        message.setBooleanProperty("urgent", true);
+        sending.send(queue, "other");
+        sending.producer(queue).send(message, DeliveryMode.PERSISTENT, 3, 0);
+
+        String selector = "JMSType = 'order' AND JMSCorrelationID = 'request-1' AND JMSPriority = 3"
+                + " AND JMSDeliveryMode = 'PERSISTENT' AND JMSTimestamp / 1000000 BETWEEN 1600000 AND 9000000"
+                + " AND colour LIKE 'r%' AND price > 2 AND urgent = TRUE AND missing IS NULL";
+        fixture.jmsSession().consume(queue, selector, false).expect("match");
+    }
+
+    @Contract(ContractFeature.SELECTORS)
+    @Spec("1.0 §3.5.3")
+    void shouldFilterAnOfflineSubscription(ContractFixture fixture) throws Exception {
+        ContractDestination topic = fixture.topic();
+        JmsContractSession session = fixture.jmsSession();
+        session.subscribeDurably(topic, "filtered", "n > 2").close();
+
+        sendNumbers(fixture.confirmedSession(), topic, 1, 4);
+
+        fixture.awaitStored(2);
+        Receiver receiver = session.subscribeDurably(topic, "filtered", "n > 2");
+        receiver.take("3", "4");
+        receiver.close();
+        receiver = session.subscribeDurably(topic, "filtered", "n < 2");
+        sendNumbers(session, topic, 5, 5);
+        sendNumbers(session, topic, 1, 1);
+        receiver.take("1");
+        fixture.awaitStored(0);
+        receiver.close();
+        session.unsubscribe("filtered");
+    }
+
+    @Contract(ContractFeature.NO_LOCAL)
+    @Spec("1.0 §3.5.3")
+    void shouldNotDeliverAConnectionsOwnMessages(ContractFixture fixture) throws Exception {
+        ContractDestination topic = fixture.topic();
+        JmsContractSession session = fixture.jmsSession();
+        Receiver foreign = session.consume(topic, null, true);
+        Receiver all = session.consume(topic);
+
+        session.send(topic, "own");
+        all.take("own");
+        fixture.session().send(topic, "foreign");
+
+        foreign.take("foreign");
+        all.take("foreign");
+        fixture.awaitStored(0);
+    }
+
+    @Contract(ContractFeature.BROWSERS)
+    @Spec({"0-9-1 basic.consume arguments", "1.0 §3.5.7", "1.0 §3.5.8"})
+    void shouldBrowseWithoutConsuming(ContractFixture fixture) throws Exception {
+        ContractDestination queue = fixture.queue();
+        JmsContractSession session = fixture.jmsSession();
+        assertThat(browse(session, queue, null)).isEmpty();
+        sendNumbers(session, queue, 1, 5);
+        fixture.awaitStored(5);
+
+        assertThat(browse(session, queue, null)).containsExactly(numbers(1, 5));
+        assertThat(browse(session, queue, "n BETWEEN 2 AND 3 OR n = 5")).containsExactly("2", "3", "5");
+        assertThat(browse(session, queue, "n > 5")).isEmpty();
+
+        session.consume(queue).expect(numbers(1, 5));
+    }
+
+    @Contract(ContractFeature.GROUPS)
+    void shouldDeliverEachGroupToOneConsumer(ContractFixture fixture) throws Exception {
+        ContractDestination queue = fixture.queue();
+        ContractConnection connection = fixture.connect();
+        ContractSession session = connection.session();
+        Receiver first = session.consume(queue);
+        sendGrouped(session, queue, "a1");
+        first.expect("a1");
+        Receiver second = connection.session().consume(queue);
+        // Some clients start delivery only on the first receive.
+        assertThat(second.poll(1)).isNull();
+
+        sendGrouped(session, queue, "a2", "a3", "b1", "b2", "a4", "b3");
+
+        first.take("a2", "a3", "a4");
+        second.take("b1", "b2", "b3");
+        second.close();
+        sendGrouped(session, queue, "b4");
+        first.expect("b4");
+    }
+
+    /** The first character of each text is its group. */
+    private static void sendGrouped(ContractSession session, ContractDestination queue, String... texts)
+            throws Exception {
+        for (String text : texts) {
+            session.send(queue, ContractMessage.of(text, Map.of("JMSXGroupID", text.substring(0, 1))));
+        }
+    }
+}

@@ -1,0 +1,43 @@
+package io.sluicemq.interop.contract;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.Map;
+
+/** A user who may write only to {@code writable.#} and read only from {@code readable.#}. */
+class PermissionContractTest {
+
+    private static ContractSession restrictedSession(ContractFixture fixture) throws Exception {
+        return fixture.login(ContractBroker.RESTRICTED_USER, ContractBroker.PASSWORD).expectFailure().session();
+    }
+
+    @Contract(ContractFeature.PERMISSIONS)
+    void shouldRefuseAWrongPassword(ContractFixture fixture) throws Exception {
+        assertThatThrownBy(() -> fixture.login(ContractBroker.RESTRICTED_USER, "wrong")).isInstanceOf(Exception.class);
+
+        restrictedSession(fixture).close();
+    }
+
+    @Contract(ContractFeature.PERMISSIONS)
+    void shouldSendButNotConsumeWithWritePermission(ContractFixture fixture) throws Exception {
+        ContractDestination queue = fixture.queue("writable.queue", Map.of());
+        ContractSession session = restrictedSession(fixture);
+
+        session.send(queue, "allowed");
+        assertThatThrownBy(() -> session.consume(queue)).hasStackTraceContaining("read access to");
+
+        fixture.session().consume(queue).expect("allowed");
+    }
+
+    @Contract(ContractFeature.PERMISSIONS)
+    void shouldConsumeButNotSendWithReadPermission(ContractFixture fixture) throws Exception {
+        ContractDestination queue = fixture.queue("readable.queue", Map.of());
+        fixture.session().send(queue, "allowed");
+        ContractSession session = restrictedSession(fixture);
+
+        session.consume(queue).take("allowed");
+        assertThatThrownBy(() -> session.send(queue, "refused")).hasStackTraceContaining("write access to");
+
+        fixture.awaitStored(0);
+    }
+}

@@ -1,0 +1,2 @@
+/** The behavior that every protocol must provide, tested once for all real clients. */
+package io.sluicemq.interop.contract;
