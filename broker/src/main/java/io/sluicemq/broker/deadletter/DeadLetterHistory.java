@@ -51,7 +51,7 @@ final class DeadLetterHistory {
         return List.copyOf(after);
     }
 
-    /** Whether the history, newest first, leads back to {@code queue} without a rejection. */
+    /** Whether the history, newest first, leads back to {@code queue} without involving a consumer. */
     static boolean isCycle(String queue, List<DeadLetterEvent> deaths) {
         for (DeadLetterEvent death : deaths) {
             if (death.senderSupplied()) {
@@ -59,6 +59,10 @@ final class DeadLetterHistory {
             }
             if (death.reason() == DeadLetterEvent.Reason.REJECTED) {
                 return false;
+            }
+            if (death.reason() == DeadLetterEvent.Reason.DELIVERY_LIMIT) {
+                // A return through a retry queue is intended, but a direct return would only defeat the limit.
+                return deaths.getFirst().queue().equals(queue);
             }
             if (death.queue().equals(queue)) {
                 return true;

@@ -29,8 +29,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Finds the targets of dead letters, and holds those that must not be dropped while they have none.
  *
- * <p>Cycles are broken as in RabbitMQ: a message does not re-enter a queue that dead-lettered it, unless a consumer
- * rejected it in between. A history supplied by the producer is continued, as republishing applications expect, but is
+ * <p>A message does not re-enter a queue that dead-lettered it, unless a consumer rejected it or exhausted its delivery
+ * limit in between. A history supplied by the producer is continued, as republishing applications expect, but is
  * not evidence of a cycle.
  */
 @LoopOwned

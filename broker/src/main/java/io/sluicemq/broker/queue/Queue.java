@@ -812,7 +812,7 @@ public final class Queue implements QueueContext {
         if (ifUnused && !consumers.isEmpty()) {
             return new BrokerError.InUse(Kind.QUEUE, name, virtualHost);
         }
-        if (ifEmpty && ready.size() + delayed() > 0) {
+        if (ifEmpty && ready.size() + delayed() + deadLetterBacklog() + deadLetters.blockedDeadLetters() > 0) {
             return new BrokerError.NotEmpty(name, virtualHost);
         }
         remove();

@@ -150,6 +150,42 @@ class ReliableDeadLetterTest {
     }
 
     @Test
+    void shouldNotDeleteAQueueWithPendingDeadLettersAsEmpty() {
+        start(EXPIRING);
+        publish(4);
+
+        assertThat(client.<Long>asks(reply -> client.client.deleteQueue("q", false, true, reply)).error())
+                .isInstanceOf(BrokerError.NotEmpty.class);
+        bind("dead", Map.of());
+        assertDrains("dead", 0, 4);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"at-most-once", "at-least-once"})
+    void shouldReturnThroughARetryQueueAfterTheDefaultDeliveryLimit(String strategy) {
+        start(Map.of("x-queue-type", "quorum", "x-dead-letter-exchange", "amq.fanout"));
+        bind("retry", Map.of("x-dead-letter-exchange", "", "x-dead-letter-strategy", strategy, "x-message-ttl", 0));
+        publish(1);
+        for (int i = 0; i < 2 * 21; i++) {
+            client.settles(client.gets("q"), Outcome.REQUEUED).result();
+        }
+
+        assertThat(broker.counters().deadLettered()).isEqualTo(4);
+        assertDrains("q", 0, 1);
+    }
+
+    @Test
+    void shouldNotReturnDirectlyAfterTheDeliveryLimit() {
+        start(Map.of("x-delivery-limit", 0, "x-dead-letter-exchange", "amq.fanout"));
+        client.binds("amq.fanout", "q");
+        bind("dead", Map.of());
+        publish(1);
+        client.settles(client.gets("q"), Outcome.REQUEUED).result();
+
+        assertDrains("dead", 0, 1);
+    }
+
+    @Test
     void shouldRejectAnUnknownStrategy() {
         start(Map.of());
         Map<String, Object> arguments = Map.of("x-dead-letter-strategy", "exactly-once");
