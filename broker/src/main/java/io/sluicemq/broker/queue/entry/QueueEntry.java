@@ -27,6 +27,7 @@ public final class QueueEntry implements Delivery, Runnable {
     private static final byte SETTLING = 3;
     private static final byte REMOVED = 4;
     private static final byte DELAYED = 5;
+    private static final Outcome[] OUTCOMES = Outcome.values();
 
     public final QueueEntryOwner queue;
     /**
@@ -61,7 +62,7 @@ public final class QueueEntry implements Delivery, Runnable {
     public boolean capacityTransferred;
     /** Consumers it must not be redelivered to, possibly including ended ones; null if none. */
     public QueueConsumer[] refusedBy;
-    /** A linked broker's reason for refusing it, for the dead-letter history; otherwise null. */
+    /** Why this or a linked broker refused it, for the dead-letter history; otherwise null. */
     public String refusal;
 
     /** Null while the message is ready or its redelivery is delayed. */
@@ -81,7 +82,9 @@ public final class QueueEntry implements Delivery, Runnable {
     private Message delivered;
 
     private byte state = READY;
-    private Outcome outcome;
+    /** An index into {@link #OUTCOMES}; a reference would add 8 bytes to the padded entry. */
+    private byte outcome;
+
     private Completion completion;
     private boolean committed;
 
@@ -153,7 +156,7 @@ public final class QueueEntry implements Delivery, Runnable {
                 state = DELIVERED;
                 consumer.sink().deliver(this);
             }
-            case SETTLING -> queue.onSettled(this, outcome, completion, committed);
+            case SETTLING -> queue.onSettled(this, OUTCOMES[outcome], completion, committed);
             default -> throw new IllegalStateException("queue entry sent between loops in invalid state " + state);
         }
     }
@@ -244,6 +247,7 @@ public final class QueueEntry implements Delivery, Runnable {
     }
 
     @Override
+    @SuppressWarnings("EnumOrdinal") // never leaves this object
     public void settle(Outcome outcome, Completion completion) {
         if (state != DELIVERED || consumer.isPresettled()) {
             throw new IllegalStateException("delivery is already settled");
@@ -251,7 +255,7 @@ public final class QueueEntry implements Delivery, Runnable {
         if (completion != null) {
             queue.onSettling(completion);
         }
-        this.outcome = outcome;
+        this.outcome = (byte) outcome.ordinal();
         this.completion = completion;
         state = SETTLING;
         consumer.clientLoop().send(queue.loop(), this);
