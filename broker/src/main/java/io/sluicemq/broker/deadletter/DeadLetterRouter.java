@@ -102,7 +102,7 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
             hold(source, table, "routing exceeds the matching work limit");
             return;
         }
-        // No user chose to discard a message that a linked broker refuses.
+        // No user chose to discard a message that this or a linked broker refuses.
         boolean atLeastOnce = options.deadLettersAtLeastOnce() || source.description() != null;
         List<QueueProxy> targets = takeTargets(deadLetter, reason, atLeastOnce);
         if (targets.isEmpty() && atLeastOnce) {

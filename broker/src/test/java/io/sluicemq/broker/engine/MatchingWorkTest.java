@@ -142,6 +142,17 @@ class MatchingWorkTest {
     }
 
     @Test
+    void shouldHoldAnUnroutableDeadLetterWhoseSelectorExceedsTheLimit() {
+        client.declares(
+                "q", Map.of("x-filter", "" + (MessageFilter.MAX_COST + 1), "x-dead-letter-exchange", "amq.fanout"));
+        client.publishesConfirmed(message("", "q", "m0")).result();
+
+        client.binds("amq.fanout", client.declares("dead", Map.of()));
+
+        assertThat(client.depth("dead")).isOne();
+    }
+
+    @Test
     void shouldHoldADeadLetterWhoseRoutingExceedsTheLimit() {
         client.declares("costly", Map.of());
         client.declares("dead", Map.of());

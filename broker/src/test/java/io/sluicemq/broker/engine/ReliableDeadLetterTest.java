@@ -186,6 +186,30 @@ class ReliableDeadLetterTest {
     }
 
     @Test
+    void shouldNotReadAWholeBatchForEachDeadLetterThatASlowTargetTakes() {
+        start(EXPIRING);
+        publish(500);
+        crash(false);
+        bind("dead", REJECT_AT_TWO);
+
+        assertDrains("dead", 0, 500);
+        assertThat(broker.engine.context(0).counters.pagedIn + broker.engine.context(1).counters.pagedIn)
+                .isBetween(500L, 1500L);
+    }
+
+    @Test
+    void shouldCountAConsumerTimeoutAndReleaseItsMemory() {
+        start(Map.of("x-consumer-timeout", 100));
+        publish(1);
+        Delivery delivery = client.consumes("q", 1).deliveries.getFirst();
+        broker.advanceMillis(101);
+        client.settles(delivery, Outcome.ACCEPTED).result();
+
+        assertThat(broker.counters().refusedByUserLimit()).isOne();
+        assertThat(broker.messageBytes()).isZero();
+    }
+
+    @Test
     void shouldRejectAnUnknownStrategy() {
         start(Map.of());
         Map<String, Object> arguments = Map.of("x-dead-letter-strategy", "exactly-once");

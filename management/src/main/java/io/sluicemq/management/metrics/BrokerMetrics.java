@@ -151,7 +151,8 @@ final class BrokerMetrics {
                 gauge("sluicemq_connection_memory_limit_bytes", "Memory limit for connections and their consumers.",
                         single(data -> data.broker().connectionLimitBytes())),
                 counter("sluicemq_limit_refusals_total",
-                        "Requests refused by a user, virtual host, topology, connection or matching limit.",
+                        "Requests refused by a user, virtual host, topology, connection or matching limit, and"
+                                + " consumer and transaction timeouts.",
                         count("refusedByUserLimit")),
                 gauge("sluicemq_resource_alarm", "1 while a memory or disk alarm blocks producers, else 0.",
                         single(data -> data.broker().resourceAlarm().isPresent() ? 1 : 0)),

@@ -20,6 +20,8 @@ public final class ConsumerTimeoutMonitor {
 
     /** A protocol cannot return a delivery while it is being committed or moved between connections. */
     private static final long REPEAT_NANOS = TimeUnit.SECONDS.toNanos(10);
+    /** The heap size of one dispatch time and its map entry. */
+    private static final long ENTRY_BYTES = 72;
 
     private final QueueContext queue;
     /** Not positive if the queue has no timeout. */
@@ -52,14 +54,19 @@ public final class ConsumerTimeoutMonitor {
             tracked = new LinkedHashMap<>();
         }
         tracked.computeIfAbsent(consumer, TrackedConsumer::new).dispatchNanos.put(entry, queue.loop().nanoTime());
+        queue.memory().addIndexBytes(ENTRY_BYTES);
     }
 
     public void onSettled(QueueEntry entry) {
         TrackedConsumer owner = tracked == null ? null : tracked.get(entry.consumer);
-        if (owner != null && owner.dispatchNanos.remove(entry) != null && owner.dispatchNanos.isEmpty()) {
+        if (owner == null || owner.dispatchNanos.remove(entry) == null) {
+            return;
+        }
+        if (owner.dispatchNanos.isEmpty()) {
             owner.timer.cancel();
             tracked.remove(entry.consumer);
         }
+        queue.memory().addIndexBytes(-ENTRY_BYTES);
     }
 
     private final class TrackedConsumer {
@@ -85,12 +92,14 @@ public final class ConsumerTimeoutMonitor {
             long millis = timeoutMillis(consumer);
             if (millis <= 0 || queue.isRemoved()) {
                 tracked.remove(consumer);
+                queue.memory().addIndexBytes(-ENTRY_BYTES * dispatchNanos.size());
                 return;
             }
             long ageNanos = queue.loop().nanoTime() - dispatchNanos.firstEntry().getValue();
             long remainingNanos = TimeUnit.MILLISECONDS.toNanos(millis) - ageNanos;
             schedule(remainingNanos > 0 ? remainingNanos : REPEAT_NANOS);
             if (remainingNanos <= 0) {
+                queue.metrics().onLimitExceeded("delivery from " + queue + " over the consumer timeout");
                 String reason = "Timeout value used: " + millis + " ms, for queue '" + queue.name() + "'";
                 queue.loop().send(consumer.clientLoop(), () -> consumer.sink().onAckTimeout(reason));
             }

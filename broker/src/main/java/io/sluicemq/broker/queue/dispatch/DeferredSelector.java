@@ -53,6 +53,7 @@ final class DeferredSelector {
                 if (!deadLetters) {
                     return markMatched(entry); // it may match, so dropping it could lose a confirmed message
                 }
+                entry.refusal = "the selector exceeds the matching work limit";
                 dequeue.evict(entry, DeadLetterEvent.Reason.REJECTED);
             } else if (pay(cost)) {
                 if (queue.options().filter().matches(entry.message)) {

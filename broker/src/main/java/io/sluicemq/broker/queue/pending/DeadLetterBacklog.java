@@ -54,6 +54,8 @@ public final class DeadLetterBacklog {
     private Runnable onProgress;
     private Consumer<IOException> onReadFailed;
     private long memoryBytes;
+    /** Follows the number that the sink takes, because the rest of a batch must be read again. */
+    private int batchSize = BATCH;
     /** Whether a task, read or retry is pending. */
     private boolean busy;
     /** Whether recovered dead letters wait for their targets to be recovered. */
@@ -192,7 +194,7 @@ public final class DeadLetterBacklog {
     /** Sends the first waiting dead letters after reading those that are paged out. */
     private final class DeadLetterBatch implements QueueJournal.MessageReadCallback {
 
-        private final long[] positions = new long[Math.min(BATCH, waiting.size())];
+        private final long[] positions = new long[Math.min(batchSize, waiting.size())];
         private final ArrayDeque<Message> messages = new ArrayDeque<>();
         private int count;
 
@@ -225,13 +227,15 @@ public final class DeadLetterBacklog {
 
         @Override
         public void onComplete(int read, IOException failure) {
-            for (int i = 0; i < count; i++) {
+            int sent = 0;
+            for (; sent < count; sent++) {
                 WaitingDeadLetter first = waiting.getFirst();
-                if (first.message == null && messages.isEmpty() || i > 0 && freeBytes() <= 0) {
+                if (first.message == null && messages.isEmpty() || sent > 0 && freeBytes() <= 0) {
                     break;
                 }
                 sendFirst(first.message == null ? messages.removeFirst().charge(first.charge) : first.message);
             }
+            batchSize = Math.clamp(sent < count ? sent : 2L * batchSize, 1, BATCH);
             // If compaction has moved the record, the read is repeated at once.
             if (failure == null || currentPosition(waiting.getFirst()) != positions[read]) {
                 finish();
