@@ -6,35 +6,21 @@ import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
-import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
-import io.sluicemq.management.AdminSocket;
-import io.sluicemq.management.console.ConsoleHttpRoutes;
-import io.sluicemq.management.http.AdminSocketHandler;
-import io.sluicemq.management.http.HttpApi;
-import io.sluicemq.management.http.HttpOptions;
-import io.sluicemq.management.http.HttpRoute;
-import io.sluicemq.management.http.HttpServer;
-import io.sluicemq.management.metrics.HealthHttpRoutes;
-import io.sluicemq.management.metrics.MetricsHttpRoutes;
-import io.sluicemq.server.config.HttpConfig;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.ListenerConfig;
 import io.sluicemq.server.config.ListenerConfigKeys;
 import io.sluicemq.server.config.ServerConfig;
-import io.sluicemq.server.config.StorageConfigKeys;
 import io.sluicemq.server.config.TlsConfig;
 import io.sluicemq.server.data.DataDirectory;
 import io.sluicemq.server.data.DataDirectoryException;
 import io.sluicemq.server.data.JournalLoader;
 import io.sluicemq.server.data.SegmentQuarantine;
 import io.sluicemq.server.users.UserRegistry;
-import io.sluicemq.store.JournalState;
 import io.sluicemq.transport.ListenException;
 import io.sluicemq.transport.ListenerOptions;
 import io.sluicemq.transport.NettyLoopGroup;
-import io.sluicemq.transport.SocketIoBackend;
 import io.sluicemq.transport.TcpListener;
 import io.sluicemq.transport.TlsServerContext;
 import java.io.IOException;
@@ -48,7 +34,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -60,41 +45,27 @@ final class BrokerRuntime {
 
     private static final Logger LOG = LoggerFactory.getLogger(BrokerRuntime.class);
 
-    /** Time for clients to complete the close handshake. */
-    private static final Duration CONNECTION_CLOSE_TIMEOUT = Duration.ofSeconds(4);
-
-    /** Additional time to force the remaining connections closed. */
-    private static final Duration FORCE_CLOSE_TIMEOUT = Duration.ofSeconds(1);
-
-    private static final Duration CHECKPOINT_TIMEOUT = Duration.ofSeconds(4);
-
-    private static final Duration JOURNAL_CLOSE_TIMEOUT = Duration.ofSeconds(4);
-
-    /** An event loop that does not respond within this time is considered stuck. */
-    private static final Duration LIVENESS_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(30);
 
     private final ReloadableConfig.LoadedConfig started;
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final CompletableFuture<String> failure = new CompletableFuture<>();
     private final Map<String, TcpListener> listeners = new LinkedHashMap<>();
-    /** Null for an in-memory broker, as are the next three fields. */
+    private final ManagementEndpoints management;
+    /** Null for an in-memory broker. */
     private DataDirectory data;
-    private RecoveredBrokerState store;
-    private SegmentQuarantine quarantine;
-    private AdminSocket admin;
-    private NettyLoopGroup loops;
-    private BrokerEngine engine;
+
     private UserRegistry users;
+    private FailureCountingAuthenticator authenticator;
     private ConfigReloader reloader;
-    private LinkRuntime links;
-    /** Null if HTTP is disabled, as is the next field. */
-    private HttpServer http;
-    private MetricsHttpRoutes metrics;
+    /** Null on a cluster node that does not lead. */
+    private volatile EngineRuntime serving;
+
     private volatile boolean stopped;
 
     private BrokerRuntime(ReloadableConfig.LoadedConfig started) {
         this.started = started;
+        this.management = new ManagementEndpoints(started);
     }
 
     static BrokerRuntime start(ReloadableConfig.LoadedConfig loaded) {
@@ -112,64 +83,57 @@ final class BrokerRuntime {
         return runtime;
     }
 
-    /** A transaction that filled the journal would block its own producer and could never end. */
-    private long maxTransactionBytes(ServerConfig config) {
-        long configured = config.limits().maxTransactionSize();
-        long storage = config.storage().maxSize();
-        boolean capped = store != null && storage != StorageConfigKeys.NO_MAX_SIZE;
-        return capped ? Math.min(configured, storage / 2) : configured;
-    }
-
     private void open(ServerConfig config) {
-        openStorage(config);
-        loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay());
-        ProtocolFactory factory = new ProtocolFactory(config, () -> links.engine());
-        BrokerConfig brokerConfig = new BrokerConfig(config.virtualHosts(), config.limits().messageMemory())
-                .withFormats(factory.formats())
-                .withMaxTransactionBytes(maxTransactionBytes(config))
-                .withTransactionTimeoutMillis(config.limits().transactionTimeout().toMillis())
-                .withAddressSettings(config.addressSettings())
-                .withVirtualHostLimits(config.virtualHostLimits())
-                .withFilters(ProtocolFactory::selector);
-        engine = new BrokerEngine(brokerConfig, loops.all(), store, state -> {
-            if (state.kind() == JournalState.Kind.FAILED) {
-                failure.complete(state.reason());
-            }
-        });
-        engine.hostLimits(config.hostLimits());
-        engine.topologyMemory().limit(config.limits().topologyMemory());
-        engine.connectionMemory().limit(config.limits().connectionMemory());
-        List<Runnable> usersChanged = new CopyOnWriteArrayList<>(List.of(engine::accessChanged));
-        users = new UserRegistry(config, started.stored(), started.users(), () -> usersChanged.forEach(Runnable::run));
-        reloader = new ConfigReloader(this, started);
-        FailureCountingAuthenticator authenticator = new FailureCountingAuthenticator(users.authenticator());
-        BrokerAdmin operations = engine.operations(ProtocolFactory::toMessage);
-        links = new LinkRuntime(engine, operations, authenticator, loops, factory);
-        links.apply(started.links()); // the queues of static bridges must exist before clients publish
-        List<Protocol> protocols = factory.create(engine, authenticator);
-        for (ListenerConfig listener : config.listeners()) {
-            listeners.put(listener.name(), openListener(listener, protocols, config.limits()));
-        }
-        LocalServerAdmin server = new LocalServerAdmin(this, authenticator, engine.homeLoop(), operations,
-                new ServerMetricsCollector(loops, failures, listeners, authenticator, store, config.data()));
-        openHttp(operations, server);
-        if (http != null) {
-            usersChanged.add(http::onUsersChanged);
-        }
-        openAdminSocket(operations, server);
-    }
-
-    private void openStorage(ServerConfig config) {
-        if (config.data() == null) {
-            return;
-        }
         try {
-            data = DataDirectory.open(config.data());
-            store = JournalLoader.open(data, config.storage(), config.virtualHosts(), config.limits());
-            quarantine = SegmentQuarantine.watch(data, store.journal());
+            data = config.data() == null ? null : DataDirectory.open(config.data());
+            openSettings(config);
+            openSingleBroker(effectiveConfig());
         } catch (DataDirectoryException e) {
             throw new StartupException(e.getMessage() + (e.isInUse() ? " (choose another with --data)" : ""), e);
         }
+    }
+
+    private void openSettings(ServerConfig config) {
+        users = new UserRegistry(config, started.stored(), started.users(), this::onUsersChanged);
+        authenticator = new FailureCountingAuthenticator(users.authenticator());
+    }
+
+    private void onUsersChanged() {
+        serving().ifPresent(current -> current.engine().accessChanged());
+        management.onUsersChanged();
+    }
+
+    /** The configuration from which the next engine is built. */
+    ServerConfig effectiveConfig() {
+        return config();
+    }
+
+    /** Makes a started engine the target of admin operations, before it accepts clients. */
+    void attach(EngineRuntime next) {
+        serving = next;
+        reloader = new ConfigReloader(this, started);
+        next.links().apply(started.links()); // the queues of static bridges must exist before clients publish
+    }
+
+    private void openSingleBroker(ServerConfig config) throws DataDirectoryException {
+        RecoveredBrokerState store = data == null
+                ? null
+                : JournalLoader.open(data, config.storage(), config.virtualHosts(), config.limits());
+        serving = new EngineRuntime(store, store == null ? null : SegmentQuarantine.watch(data, store.journal()));
+        serving.start(config, authenticator, failures, failure::complete);
+        attach(serving);
+        for (ListenerConfig listener : config.listeners()) {
+            listeners.put(listener.name(), openListener(listener, serving.protocols(), config.limits()));
+        }
+        openManagement(serving.operations(), serving.loops());
+    }
+
+    /** @param loops event loops that run until the process stops */
+    private void openManagement(BrokerAdmin operations, NettyLoopGroup loops) {
+        ServerMetricsCollector metrics = new ServerMetricsCollector(this, loops, authenticator);
+        LocalServerAdmin server = new LocalServerAdmin(this, authenticator, loops.get(0), operations, metrics);
+        management.openHttp(operations, server);
+        management.openAdminSocket(operations, server, users);
     }
 
     private TcpListener openListener(ListenerConfig listener, List<Protocol> protocols, LimitsConfig limits) {
@@ -178,7 +142,7 @@ final class BrokerRuntime {
                 .withTimeouts(limits.handshakeTimeout(), defaults.closeTimeout())
                 .withTls(started.tls().get(listener.name()));
         try {
-            return TcpListener.open(loops, protocols, options);
+            return TcpListener.open(serving.loops(), protocols, options);
         } catch (ListenException e) {
             String hint = e.getMessage().endsWith("in use")
                     ? " (change " + (listener.name().equals(ListenerConfigKeys.DEFAULT_LISTENER) ? "--port or " : "")
@@ -188,53 +152,8 @@ final class BrokerRuntime {
         }
     }
 
-    private void openHttp(BrokerAdmin operations, LocalServerAdmin server) {
-        HttpConfig config = config().http();
-        if (!config.enabled()) {
-            return;
-        }
-        HttpOptions options = HttpOptions.of(config.address().host(), config.address().port());
-        options = options.withLimits(config.maxConnections(), options.maxRequests(), config.maxRequestSize())
-                .withTimeouts(config.requestTimeout(), options.responseTimeout())
-                .withTls(started.httpTls() == null ? null : toHttpTls(started.httpTls()));
-        metrics = new MetricsHttpRoutes(operations, server, config.metrics());
-        Duration timeout = options.responseTimeout();
-        try {
-            http = HttpServer.open(options, () -> {
-                List<HttpRoute> routes = new ArrayList<>(metrics.routes());
-                routes.addAll(new HealthHttpRoutes(operations, server, LIVENESS_TIMEOUT).routes());
-                routes.addAll(ConsoleHttpRoutes.routes());
-                return new HttpApi(operations, server, routes, timeout);
-            });
-        } catch (IOException e) {
-            throw new StartupException(
-                    "cannot listen on " + config.address() + " for HTTP: " + e.getMessage()
-                            + " (change http.port, or set http.enabled=false)",
-                    e);
-        }
-    }
-
     void replaceHttpTls(TlsServerContext tls) {
-        http.tls(toHttpTls(tls));
-    }
-
-    private static HttpOptions.Tls toHttpTls(TlsServerContext tls) {
-        return new HttpOptions.Tls(tls.context(), tls.versions());
-    }
-
-    /** A failure is not fatal: the broker works without the socket. */
-    private void openAdminSocket(BrokerAdmin operations, LocalServerAdmin server) {
-        if (data == null) {
-            return;
-        }
-        try {
-            admin = AdminSocket.open(
-                    data.path(), new AdminSocketHandler(operations, server, () -> LocalServerAdmin.reloadUsers(users)));
-        } catch (IOException e) {
-            LogEvent.ADMIN_SOCKET_MISSING.log(LOG,
-                    "Cannot open admin socket {}; commands such as 'sluicemq why' are unavailable: {}",
-                    data.path().resolve(AdminSocket.FILE), e.getMessage());
-        }
+        management.replaceHttpTls(tls);
     }
 
     /** After a journal failure the broker can no longer guarantee durability, so it stops. */
@@ -286,8 +205,17 @@ final class BrokerRuntime {
         return stopped;
     }
 
+    /** Empty on a cluster node that does not lead. */
+    Optional<EngineRuntime> serving() {
+        return Optional.ofNullable(serving);
+    }
+
+    EngineRuntime requireServing() {
+        return serving;
+    }
+
     BrokerEngine engine() {
-        return engine;
+        return requireServing().engine();
     }
 
     UserRegistry users() {
@@ -295,7 +223,7 @@ final class BrokerRuntime {
     }
 
     LinkRuntime links() {
-        return links;
+        return requireServing().links();
     }
 
     ConfigReloader reloader() {
@@ -311,7 +239,7 @@ final class BrokerRuntime {
     }
 
     List<StorageWarning> storageWarnings() {
-        return quarantine == null ? List.of() : quarantine.warnings();
+        return serving().map(EngineRuntime::storageWarnings).orElse(List.of());
     }
 
     long failedTasks() {
@@ -328,9 +256,7 @@ final class BrokerRuntime {
     }
 
     Optional<ListenerView> httpView() {
-        HttpConfig config = config().http();
-        return Optional.ofNullable(http)
-                .map(server -> new ListenerView("http", config.scheme(), config.address().host(), server.port()));
+        return management.httpView();
     }
 
     static <T> T await(CompletableFuture<T> future, String action) {
@@ -358,25 +284,18 @@ final class BrokerRuntime {
     }
 
     private void release(boolean checkpoint) {
-        if (admin != null) {
-            admin.close();
+        management.closeAdminSocket();
+        if (serving != null) {
+            closeConnections();
         }
-        closeConnections();
         if (users != null) {
             users.close();
         }
-        closeHttp(); // only now, so that health checks report the shutdown while connections close
+        management.closeHttp(); // only now, so that health checks report the shutdown while connections close
         if (checkpoint) {
-            awaitOrLog(CHECKPOINT_TIMEOUT, engine.finalCheckpoint(), LogEvent.STOP_WITHOUT_CHECKPOINT,
-                    "Shutdown checkpoint did not complete; the next recovery will take longer");
+            serving.checkpoint();
         }
-        // Close the journal before the event loops, because its threads post tasks to them.
-        boolean stored =
-                store == null || awaitOrLog(JOURNAL_CLOSE_TIMEOUT, closeAsync(store), LogEvent.JOURNAL_NOT_CLOSED,
-                        "Journal did not close (the disk may be hung); the data directory stays locked until exit");
-        if (loops != null) {
-            loops.close();
-        }
+        boolean stored = serving == null || serving.close();
         if (data != null && stored) {
             try {
                 data.close();
@@ -387,54 +306,12 @@ final class BrokerRuntime {
         }
     }
 
-    private void closeHttp() {
-        if (http != null) {
-            http.close();
-        }
-        if (metrics != null) {
-            metrics.close();
-        }
-    }
-
     private void closeConnections() {
         String reason = "the broker is stopping";
-        List<CompletableFuture<?>> closed = new ArrayList<>();
-        if (links != null) {
-            awaitOrLog(CONNECTION_CLOSE_TIMEOUT, links.engine().stop(), LogEvent.CONNECTIONS_ABORTED,
-                    "Links to other brokers did not drain before the shutdown timeout");
-            closed.add(links.close(reason, FORCE_CLOSE_TIMEOUT));
-        }
-        listeners.values().forEach(listener -> closed.add(listener.stop(reason, CONNECTION_CLOSE_TIMEOUT)));
-        awaitOrLog(CONNECTION_CLOSE_TIMEOUT.plus(FORCE_CLOSE_TIMEOUT),
-                CompletableFuture.allOf(closed.toArray(CompletableFuture[]::new)),
-                LogEvent.CONNECTIONS_LEAKED,
-                "Connections still open after the shutdown timeout; closing them forcibly");
-    }
-
-    /** Closes the journal on a separate thread, because closing can block on the disk indefinitely. */
-    private static CompletableFuture<?> closeAsync(RecoveredBrokerState store) {
-        CompletableFuture<Void> closed = new CompletableFuture<>();
-        Thread.ofPlatform().daemon().name("sluicemq-journal-close").start(() -> {
-            try {
-                store.close();
-                closed.complete(null);
-            } catch (RuntimeException | Error e) {
-                closed.completeExceptionally(e);
-            }
-        });
-        return closed;
-    }
-
-    /** Returns whether the future completed normally within the timeout. */
-    private static boolean awaitOrLog(Duration timeout, CompletableFuture<?> end, LogEvent event, String message) {
-        try {
-            end.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
-            return true;
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        } catch (ExecutionException | TimeoutException e) {
-            event.log(LOG, "{}: {}", message, e.toString());
-        }
-        return false;
+        serving.drainLinks();
+        List<CompletableFuture<Void>> closed = listeners.values().stream()
+                .map(listener -> listener.stop(reason, EngineRuntime.CONNECTION_CLOSE_TIMEOUT))
+                .toList();
+        serving.closeConnections(reason, EngineRuntime.FORCE_CLOSE_TIMEOUT, closed);
     }
 }

@@ -90,7 +90,7 @@ final class LocalServerAdmin implements ServerAdmin {
 
     @Override
     public CompletableFuture<ServerMetricsSnapshot> metrics() {
-        return metrics.collect(links());
+        return metrics.collect();
     }
 
     @Override

@@ -5,14 +5,11 @@ import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.JournalMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ReadDelayMetrics;
-import io.sluicemq.api.link.LinkAdmin;
-import io.sluicemq.base.TaskFailureHandler;
-import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.Journal.SegmentUsage;
 import io.sluicemq.transport.ListenerCounters;
 import io.sluicemq.transport.NettyLoopGroup;
-import io.sluicemq.transport.TcpListener;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,33 +26,31 @@ final class ServerMetricsCollector {
 
     private static final Logger LOG = LoggerFactory.getLogger(ServerMetricsCollector.class);
 
-    private final NettyLoopGroup loops;
-    private final TaskFailureHandler failures;
-    private final Map<String, TcpListener> listeners;
+    private final BrokerRuntime runtime;
+    private final NettyLoopGroup nodeLoops;
     private final FailureCountingAuthenticator logins;
-    /** Null for an in-memory broker, as is the directory. */
-    private final RecoveredBrokerState store;
-    private final Path dir;
 
-    ServerMetricsCollector(
-            NettyLoopGroup loops, TaskFailureHandler failures, Map<String, TcpListener> listeners,
-            FailureCountingAuthenticator logins,
-            RecoveredBrokerState store, Path dir) {
-        this.loops = loops;
-        this.failures = failures;
-        this.listeners = listeners;
+    /** @param nodeLoops the event loops to report while no engine runs */
+    ServerMetricsCollector(BrokerRuntime runtime, NettyLoopGroup nodeLoops, FailureCountingAuthenticator logins) {
+        this.runtime = runtime;
+        this.nodeLoops = nodeLoops;
         this.logins = logins;
-        this.store = store;
-        this.dir = dir;
     }
 
-    CompletableFuture<ServerMetricsSnapshot> collect(LinkAdmin links) {
+    CompletableFuture<ServerMetricsSnapshot> collect() {
+        return runtime.serving()
+                .map(engine -> engine.guard(collect(engine.loops(), engine.journal(), engine.links().engine().status())))
+                .orElseGet(() -> collect(nodeLoops, Optional.empty(), CompletableFuture.completedFuture(List.of())));
+    }
+
+    private CompletableFuture<ServerMetricsSnapshot> collect(
+            NettyLoopGroup loops, Optional<Journal> journal, CompletableFuture<List<LinkStatus>> links) {
         Map<String, ListenerMetrics> counted = new LinkedHashMap<>();
-        listeners.forEach((name, listener) -> counted.put(name, of(listener.counters())));
-        return loops.readDelays().thenCombine(links.status(), (delays, status) -> new ServerMetricsSnapshot(
-                counted, logins.failedLogins(), failures.count(), loops.bufferBytes(),
+        runtime.listeners().forEach((name, listener) -> counted.put(name, of(listener.counters())));
+        return loops.readDelays().thenCombine(links, (delays, status) -> new ServerMetricsSnapshot(
+                counted, logins.failedLogins(), runtime.failedTasks(), loops.bufferBytes(),
                 delays.stream().map(each -> new ReadDelayMetrics(each.count(), each.nanos())).toList(),
-                Optional.ofNullable(store).map(each -> of(each.journal())), status));
+                journal.map(each -> of(each)), status));
     }
 
     private static ListenerMetrics of(ListenerCounters counters) {
@@ -76,6 +71,7 @@ final class ServerMetricsCollector {
     }
 
     private long freeBytes() {
+        Path dir = runtime.config().data();
         try {
             return Files.getFileStore(dir).getUsableSpace();
         } catch (IOException e) {
@@ -86,10 +82,11 @@ final class ServerMetricsCollector {
 
     /** Returns the journal conditions that make the broker not ready, if any. */
     List<NotReadyReason> notReadyReasons() {
-        if (store == null) {
+        Optional<Journal> journal = runtime.serving().flatMap(EngineRuntime::journal);
+        if (journal.isEmpty()) {
             return List.of();
         }
-        return switch (store.journal().state().kind()) {
+        return switch (journal.get().state().kind()) {
             case OPEN -> List.of();
             case FULL -> List.of(NotReadyReason.LOG_FULL);
             case FAILED -> List.of(NotReadyReason.LOG_FAILED);

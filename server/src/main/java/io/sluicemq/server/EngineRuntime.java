@@ -1,0 +1,218 @@
+package io.sluicemq.server;
+
+import io.sluicemq.api.Authenticator;
+import io.sluicemq.api.Protocol;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.StorageWarning;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.broker.config.BrokerConfig;
+import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.server.config.ServerConfig;
+import io.sluicemq.server.config.StorageConfigKeys;
+import io.sluicemq.server.data.SegmentQuarantine;
+import io.sluicemq.store.Journal;
+import io.sluicemq.store.JournalState;
+import io.sluicemq.transport.NettyLoopGroup;
+import io.sluicemq.transport.SocketIoBackend;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A broker engine with its journal, event loops, protocols and links. A single broker has one for its lifetime, and a
+ * cluster node has one each time that it leads. Thread-safe: components are assigned only by {@link #start}.
+ */
+final class EngineRuntime {
+
+    private static final Logger LOG = LoggerFactory.getLogger(EngineRuntime.class);
+
+    /** Time for clients to complete the close handshake. */
+    static final Duration CONNECTION_CLOSE_TIMEOUT = Duration.ofSeconds(4);
+
+    /** Additional time to force the remaining connections closed. */
+    static final Duration FORCE_CLOSE_TIMEOUT = Duration.ofSeconds(1);
+
+    private static final Duration CHECKPOINT_TIMEOUT = Duration.ofSeconds(4);
+
+    private static final Duration JOURNAL_CLOSE_TIMEOUT = Duration.ofSeconds(4);
+
+    /** Null for an in-memory broker, as is the next field. */
+    private final RecoveredBrokerState store;
+
+    private final SegmentQuarantine quarantine;
+    private final Set<CompletableFuture<?>> pendingOperations = ConcurrentHashMap.newKeySet();
+    private volatile RuntimeException operationFailure;
+    private NettyLoopGroup loops;
+    private BrokerEngine engine;
+    private BrokerAdmin operations;
+    private LinkRuntime links;
+    private List<Protocol> protocols;
+
+    /** Takes ownership of the journal. The caller must call {@link #close} even if {@link #start} fails. */
+    EngineRuntime(RecoveredBrokerState store, SegmentQuarantine quarantine) {
+        this.store = store;
+        this.quarantine = quarantine;
+    }
+
+    /** @param onJournalFailed receives the reason, on an event loop */
+    void start(
+            ServerConfig config,
+            Authenticator authenticator,
+            TaskFailureHandler failures,
+            Consumer<String> onJournalFailed) {
+        loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay());
+        ProtocolFactory factory = new ProtocolFactory(config, () -> links.engine());
+        BrokerConfig brokerConfig = new BrokerConfig(config.virtualHosts(), config.limits().messageMemory())
+                .withFormats(factory.formats())
+                .withMaxTransactionBytes(maxTransactionBytes(config))
+                .withTransactionTimeoutMillis(config.limits().transactionTimeout().toMillis())
+                .withAddressSettings(config.addressSettings())
+                .withVirtualHostLimits(config.virtualHostLimits())
+                .withFilters(ProtocolFactory::selector);
+        engine = new BrokerEngine(brokerConfig, loops.all(), store, state -> {
+            if (state.kind() == JournalState.Kind.FAILED) {
+                onJournalFailed.accept(state.reason());
+            }
+        });
+        engine.hostLimits(config.hostLimits());
+        engine.topologyMemory().limit(config.limits().topologyMemory());
+        engine.connectionMemory().limit(config.limits().connectionMemory());
+        operations = engine.operations(ProtocolFactory::toMessage);
+        links = new LinkRuntime(engine, operations, authenticator, loops, factory);
+        protocols = factory.create(engine, authenticator);
+    }
+
+    /** A transaction that filled the journal would block its own producer and could never end. */
+    private long maxTransactionBytes(ServerConfig config) {
+        long configured = config.limits().maxTransactionSize();
+        long storage = config.storage().maxSize();
+        boolean capped = store != null && storage != StorageConfigKeys.NO_MAX_SIZE;
+        return capped ? Math.min(configured, storage / 2) : configured;
+    }
+
+    NettyLoopGroup loops() {
+        return loops;
+    }
+
+    BrokerEngine engine() {
+        return engine;
+    }
+
+    BrokerAdmin operations() {
+        return operations;
+    }
+
+    LinkRuntime links() {
+        return links;
+    }
+
+    List<Protocol> protocols() {
+        return protocols;
+    }
+
+    Optional<Journal> journal() {
+        return Optional.ofNullable(store).map(RecoveredBrokerState::journal);
+    }
+
+    List<StorageWarning> storageWarnings() {
+        return quarantine == null ? List.of() : quarantine.warnings();
+    }
+
+    /** Subjects an operation to {@link #failOperations}; otherwise it may never complete once the loops stop. */
+    <T> CompletableFuture<T> guard(CompletableFuture<T> operation) {
+        pendingOperations.add(operation);
+        operation.whenComplete((result, error) -> pendingOperations.remove(operation));
+        if (operationFailure != null) {
+            operation.completeExceptionally(operationFailure);
+        }
+        return operation;
+    }
+
+    /** Fails the pending and future {@linkplain #guard guarded} operations. */
+    void failOperations(RuntimeException failure) {
+        operationFailure = failure;
+        pendingOperations.forEach(operation -> operation.completeExceptionally(failure));
+    }
+
+    void drainLinks() {
+        if (links != null) {
+            awaitOrLog(
+                    CONNECTION_CLOSE_TIMEOUT,
+                    guard(links.engine().stop()),
+                    LogEvent.CONNECTIONS_ABORTED,
+                    "Links to other brokers did not drain before the shutdown timeout");
+        }
+    }
+
+    /** Closes the links, aborting them after the timeout, and waits for them and for the clients to be closed. */
+    void closeConnections(String reason, Duration timeout, List<CompletableFuture<Void>> clientsClosed) {
+        List<CompletableFuture<?>> closed = new ArrayList<>(clientsClosed);
+        if (links != null) {
+            closed.add(links.close(reason, timeout));
+        }
+        awaitOrLog(
+                CONNECTION_CLOSE_TIMEOUT.plus(FORCE_CLOSE_TIMEOUT),
+                CompletableFuture.allOf(closed.toArray(CompletableFuture[]::new)),
+                LogEvent.CONNECTIONS_LEAKED,
+                "Connections still open after the shutdown timeout; closing them forcibly");
+    }
+
+    void checkpoint() {
+        awaitOrLog(
+                CHECKPOINT_TIMEOUT,
+                guard(engine.finalCheckpoint()),
+                LogEvent.STOP_WITHOUT_CHECKPOINT,
+                "Shutdown checkpoint did not complete; the next recovery will take longer");
+    }
+
+    /** Stops the journal and the event loops, and returns whether the journal has closed. */
+    boolean close() {
+        // Close the journal before the event loops, because its threads post tasks to them.
+        boolean stored =
+                store == null || awaitOrLog(JOURNAL_CLOSE_TIMEOUT, closeAsync(store), LogEvent.JOURNAL_NOT_CLOSED,
+                        "Journal did not close (the disk may be hung); the data directory stays locked until exit");
+        if (loops != null) {
+            loops.close();
+        }
+        return stored;
+    }
+
+    /** Closes the journal on a separate thread, because closing can block on the disk indefinitely. */
+    private static CompletableFuture<?> closeAsync(RecoveredBrokerState store) {
+        CompletableFuture<Void> closed = new CompletableFuture<>();
+        Thread.ofPlatform().daemon().name("sluicemq-journal-close").start(() -> {
+            try {
+                store.close();
+                closed.complete(null);
+            } catch (RuntimeException | Error e) {
+                closed.completeExceptionally(e);
+            }
+        });
+        return closed;
+    }
+
+    /** Returns whether the future completed normally within the timeout. */
+    private static boolean awaitOrLog(Duration timeout, CompletableFuture<?> end, LogEvent event, String message) {
+        try {
+            end.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+            return true;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } catch (ExecutionException | TimeoutException e) {
+            event.log(LOG, "{}: {}", message, e.toString());
+        }
+        return false;
+    }
+}

@@ -1,0 +1,123 @@
+package io.sluicemq.server;
+
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ServerAdmin.ListenerView;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.management.AdminSocket;
+import io.sluicemq.management.console.ConsoleHttpRoutes;
+import io.sluicemq.management.http.AdminSocketHandler;
+import io.sluicemq.management.http.HttpApi;
+import io.sluicemq.management.http.HttpOptions;
+import io.sluicemq.management.http.HttpRoute;
+import io.sluicemq.management.http.HttpServer;
+import io.sluicemq.management.metrics.HealthHttpRoutes;
+import io.sluicemq.management.metrics.MetricsHttpRoutes;
+import io.sluicemq.server.config.HttpConfig;
+import io.sluicemq.server.users.UserRegistry;
+import io.sluicemq.transport.TlsServerContext;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** A process's HTTP server and admin socket. Thread-safe: components are assigned only during startup. */
+final class ManagementEndpoints {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ManagementEndpoints.class);
+
+    /** An event loop that does not respond within this time is considered stuck. */
+    private static final Duration LIVENESS_TIMEOUT = Duration.ofSeconds(5);
+
+    private final ReloadableConfig.LoadedConfig started;
+    /** Null without a data directory. */
+    private AdminSocket admin;
+    /** Null if HTTP is disabled, as is the next field. */
+    private volatile HttpServer http;
+
+    private MetricsHttpRoutes metrics;
+
+    ManagementEndpoints(ReloadableConfig.LoadedConfig started) {
+        this.started = started;
+    }
+
+    void openHttp(BrokerAdmin operations, LocalServerAdmin server) {
+        HttpConfig config = started.config().http();
+        if (!config.enabled()) {
+            return;
+        }
+        HttpOptions options = HttpOptions.of(config.address().host(), config.address().port());
+        options = options.withLimits(config.maxConnections(), options.maxRequests(), config.maxRequestSize())
+                .withTimeouts(config.requestTimeout(), options.responseTimeout())
+                .withTls(started.httpTls() == null ? null : toHttpTls(started.httpTls()));
+        metrics = new MetricsHttpRoutes(operations, server, config.metrics());
+        Duration timeout = options.responseTimeout();
+        try {
+            http = HttpServer.open(options, () -> {
+                List<HttpRoute> routes = new ArrayList<>(metrics.routes());
+                routes.addAll(new HealthHttpRoutes(operations, server, LIVENESS_TIMEOUT).routes());
+                routes.addAll(ConsoleHttpRoutes.routes());
+                return new HttpApi(operations, server, routes, timeout);
+            });
+        } catch (IOException e) {
+            throw new StartupException(
+                    "cannot listen on " + config.address() + " for HTTP: " + e.getMessage()
+                            + " (change http.port, or set http.enabled=false)",
+                    e);
+        }
+    }
+
+    void replaceHttpTls(TlsServerContext tls) {
+        http.tls(toHttpTls(tls));
+    }
+
+    private static HttpOptions.Tls toHttpTls(TlsServerContext tls) {
+        return new HttpOptions.Tls(tls.context(), tls.versions());
+    }
+
+    /** A failure is not fatal: the broker works without the socket. */
+    void openAdminSocket(BrokerAdmin operations, LocalServerAdmin server, UserRegistry users) {
+        Path data = started.config().data();
+        if (data == null) {
+            return;
+        }
+        try {
+            admin = AdminSocket.open(
+                    data, new AdminSocketHandler(operations, server, () -> LocalServerAdmin.reloadUsers(users)));
+        } catch (IOException e) {
+            LogEvent.ADMIN_SOCKET_MISSING.log(LOG,
+                    "Cannot open admin socket {}; commands such as 'sluicemq why' are unavailable: {}",
+                    data.resolve(AdminSocket.FILE), e.getMessage());
+        }
+    }
+
+    Optional<ListenerView> httpView() {
+        HttpConfig config = started.config().http();
+        return Optional.ofNullable(http)
+                .map(server -> new ListenerView("http", config.scheme(), config.address().host(), server.port()));
+    }
+
+    void onUsersChanged() {
+        if (http != null) {
+            http.onUsersChanged();
+        }
+    }
+
+    void closeAdminSocket() {
+        if (admin != null) {
+            admin.close();
+        }
+    }
+
+    void closeHttp() {
+        if (http != null) {
+            http.close();
+        }
+        if (metrics != null) {
+            metrics.close();
+        }
+    }
+}
