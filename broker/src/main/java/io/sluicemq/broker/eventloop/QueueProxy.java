@@ -2,6 +2,8 @@ package io.sluicemq.broker.eventloop;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
 import io.sluicemq.base.Loop;
@@ -11,6 +13,7 @@ import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.entry.PromisedMessage;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
 import java.util.List;
 
 /**
@@ -65,6 +68,15 @@ public record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
             queue.enqueuePromised(List.of(new PromisedMessage(message, own, share)), reserved);
             home.memory.holders().onEnqueued(queue);
         });
+    }
+
+    /** Creates a client's consumer of this queue, without subscribing it. */
+    public QueueConsumer newConsumer(ConsumerSpec spec, ConsumerTarget target, Loop clientLoop, Object client) {
+        QueueConsumer consumer = new QueueConsumer(spec, target, clientLoop, client);
+        if (queue.journal().isReplicated()) {
+            consumer.holdDeliveries(home.loop, home::whenDurable);
+        }
+        return consumer;
     }
 
     /** Registers and starts a new queue. Call on the queue's loop. */

@@ -558,6 +558,10 @@ public final class BrokerJournal implements JournalListener {
         listener.onStateChanged(state);
     }
 
+    public boolean isReplicated() {
+        return journal.isReplicated();
+    }
+
     public JournalState state() {
         return journal.state();
     }

@@ -841,7 +841,7 @@ public final class Queue implements QueueContext {
             end(consumer);
             effects.addCounts(-1, 0, 0);
             ConsumerTarget sink = consumer.sink();
-            loop.send(consumer.clientLoop(), () -> sink.onCancelled("queue '" + name + "' was deleted"));
+            consumer.send(loop, () -> sink.onCancelled("queue '" + name + "' was deleted"));
         }
         if (links != null) {
             links.onRemoved();

@@ -46,7 +46,7 @@ final class ConsumerProxy implements ConsumerHandle {
         session.removeConsumer(this);
         proxy.run(session.loop(), () -> {
             if (proxy.queue().revoke(consumer)) {
-                proxy.queue().loop().send(session.loop(), () -> target.onAccessRevoked(reason));
+                consumer.send(proxy.queue().loop(), () -> target.onAccessRevoked(reason));
             }
         });
     }
@@ -60,9 +60,9 @@ final class ConsumerProxy implements ConsumerHandle {
             queue.cancel(consumer);
             if (queue.isRemoved()) {
                 // The queue was auto-deleted; respond only after the routing table reflects that.
-                session.host().respondAfterRemoval(queue.loop(), response, null);
+                consumer.afterDeliveries(() -> session.host().respondAfterRemoval(queue.loop(), response, null));
             } else {
-                response.done(queue.loop(), null);
+                consumer.afterDeliveries(() -> response.done(queue.loop(), null));
             }
         });
     }
@@ -84,7 +84,7 @@ final class ConsumerProxy implements ConsumerHandle {
         CrossLoopCallback<Void> response = new CrossLoopCallback<>(session.loop(), callback);
         proxy.run(session.loop(), () -> {
             Queue queue = proxy.queue();
-            queue.drain(consumer, () -> response.done(queue.loop(), null));
+            queue.drain(consumer, () -> consumer.afterDeliveries(() -> response.done(queue.loop(), null)));
         });
     }
 

@@ -729,7 +729,7 @@ public final class ServerSession
             return;
         }
         CrossLoopCallback<ConsumerHandle> response = crossLoop(callback);
-        QueueConsumer consumer = new QueueConsumer(consumerSpec, target, context.loop, this);
+        QueueConsumer consumer = proxy.newConsumer(consumerSpec, target, context.loop, this);
         ConsumerProxy handle = new ConsumerProxy(this, proxy, consumer, target);
         consumers.add(handle);
         protocol.consumers++;
@@ -779,7 +779,7 @@ public final class ServerSession
         ConsumerSpec once = new ConsumerSpec(
                 name, "", settled, false, false, 0, false, 0,
                 admin ? Map.of(QueueConsumer.ADMIN_ARGUMENT, true) : Map.of());
-        QueueConsumer consumer = new QueueConsumer(
+        QueueConsumer consumer = proxy.newConsumer(
                 once, new GetTarget(constraint, onAckTimeout, callback), context.loop, this);
         proxy.run(context.loop, () -> {
             Queue queue = proxy.queue();

@@ -352,6 +352,11 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
         }
 
         @Override
+        public boolean isReplicated() {
+            return queue.isJournaled() && context.journal().isReplicated();
+        }
+
+        @Override
         public void whenDurable(Runnable task) {
             context.whenDurable(task);
         }

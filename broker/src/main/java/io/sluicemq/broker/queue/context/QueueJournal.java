@@ -67,4 +67,7 @@ public interface QueueJournal {
 
     /** Runs {@code task} when everything recorded so far is durable. May be called without a journal. */
     void whenDurable(Runnable task);
+
+    /** Whether the queue fails over to other nodes. May be called on any loop, and without a journal. */
+    boolean isReplicated();
 }

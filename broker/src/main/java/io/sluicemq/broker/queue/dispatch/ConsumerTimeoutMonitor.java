@@ -101,7 +101,7 @@ public final class ConsumerTimeoutMonitor {
             if (remainingNanos <= 0) {
                 queue.metrics().onLimitExceeded("delivery from " + queue + " over the consumer timeout");
                 String reason = "Timeout value used: " + millis + " ms, for queue '" + queue.name() + "'";
-                queue.loop().send(consumer.clientLoop(), () -> consumer.sink().onAckTimeout(reason));
+                consumer.send(queue.loop(), () -> consumer.sink().onAckTimeout(reason));
             }
         }
     }

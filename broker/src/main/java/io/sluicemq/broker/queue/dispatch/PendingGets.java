@@ -106,7 +106,7 @@ final class PendingGets {
         if (hold != OutputHold.NONE) {
             // By then the protocol has its own hold.
             Loop client = receiver.clientLoop();
-            loop.send(client, () -> client.send(loop, hold::release));
+            receiver.send(loop, () -> client.send(loop, hold::release));
         }
     }
 }

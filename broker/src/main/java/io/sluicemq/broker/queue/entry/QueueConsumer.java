@@ -10,6 +10,7 @@ import io.sluicemq.api.MessageFilter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
@@ -26,6 +27,9 @@ public final class QueueConsumer {
 
     /** The consumer argument that marks an admin operation; no protocol passes this name through. */
     public static final String ADMIN_ARGUMENT = "";
+
+    /** The window with a replicated journal, where it must also cover the deliveries that wait for a commit. */
+    private static final int REPLICATED_WINDOW_BYTES = 1 << 20;
 
     private static final int UNLIMITED = Integer.MAX_VALUE;
 
@@ -47,6 +51,8 @@ public final class QueueConsumer {
     private long delivered;
     private int limitChanges;
     private long windowBytes = WINDOW_BYTES;
+    /** Null unless the journal is replicated. */
+    private HeldDeliveries held;
     /** The part of the window that is unavailable until the next write. */
     private int withheldBytes;
     private long writtenBytes;
@@ -104,6 +110,48 @@ public final class QueueConsumer {
 
     public Loop clientLoop() {
         return clientLoop;
+    }
+
+    /** Makes deliveries of journaled messages wait for replication. Call before the first delivery. */
+    public void holdDeliveries(Loop queueLoop, Consumer<Runnable> whenDurable) {
+        held = new HeldDeliveries(queueLoop, whenDurable);
+        windowBytes = REPLICATED_WINDOW_BYTES;
+    }
+
+    void deliver(Loop loop, QueueEntry entry) {
+        // A browser's copy has no position.
+        if (held != null && (entry.isJournaled() || browses())) {
+            held.afterCommit(() -> loop.send(clientLoop, entry));
+        } else {
+            send(loop, entry);
+        }
+    }
+
+    /** Sends a task from the queue's loop to the client's, behind the deliveries so far. */
+    public void send(Loop loop, Runnable task) {
+        if (held == null) {
+            loop.send(clientLoop, task);
+        } else {
+            held.afterEarlier(() -> loop.send(clientLoop, task));
+        }
+    }
+
+    /** Runs a task on the queue's loop once the deliveries so far have been sent to the client's. */
+    public void afterDeliveries(Runnable task) {
+        if (held == null) {
+            task.run();
+        } else {
+            held.afterEarlier(task);
+        }
+    }
+
+    /** Returns how long its oldest held delivery has waited for replication. */
+    public long replicationWaitNanos() {
+        return held == null ? 0 : held.waitNanos();
+    }
+
+    public int windowLimitBytes() {
+        return held == null ? WINDOW_BYTES : REPLICATED_WINDOW_BYTES;
     }
 
     /** Returns whether deliveries count as accepted when sent. */
@@ -240,7 +288,7 @@ public final class QueueConsumer {
 
     /** Applies {@link #LOW_MEMORY_WINDOW_BYTES} until the next write. */
     public void shrinkWindow() {
-        withheldBytes = WINDOW_BYTES - LOW_MEMORY_WINDOW_BYTES;
+        withheldBytes = windowLimitBytes() - LOW_MEMORY_WINDOW_BYTES;
     }
 
     public boolean canTake() {
@@ -251,7 +299,7 @@ public final class QueueConsumer {
     public void requestCredit(Loop loop) {
         if (spec.sharedCredit() && granted == 0 && !creditRequested && hasDemand() && isWindowOpen()) {
             creditRequested = true;
-            loop.send(clientLoop, sink::onCreditNeeded);
+            send(loop, sink::onCreditNeeded);
         }
     }
 
@@ -264,7 +312,7 @@ public final class QueueConsumer {
         if (granted > 0) {
             int unused = granted;
             granted = 0;
-            loop.send(clientLoop, () -> sink.onCreditReturned(unused));
+            send(loop, () -> sink.onCreditReturned(unused));
         }
     }
 
@@ -295,7 +343,7 @@ public final class QueueConsumer {
     }
 
     public long unwrittenBytes() {
-        return WINDOW_BYTES - windowBytes;
+        return windowLimitBytes() - windowBytes;
     }
 
     public void onWritten(long bytes) {

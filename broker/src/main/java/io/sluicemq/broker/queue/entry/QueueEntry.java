@@ -116,7 +116,7 @@ public final class QueueEntry implements Delivery, Runnable {
 
     /** Sends an assigned entry to its consumer's loop. */
     public void deliver(Loop loop) {
-        loop.send(consumer.clientLoop(), this);
+        consumer.deliver(loop, this);
     }
 
     public void markReady() {

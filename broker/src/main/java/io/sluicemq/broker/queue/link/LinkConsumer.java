@@ -45,7 +45,7 @@ public final class LinkConsumer {
     /** One iteration's deliveries and responses. */
     private static final class OutputBatch {
         final List<Runnable> items = new ArrayList<>();
-        boolean numbered;
+        boolean awaitsJournal;
         boolean sendable;
     }
 
@@ -142,7 +142,7 @@ public final class LinkConsumer {
                 loop.send(client.loop, () -> client.target.deliver(delivery));
             }
         });
-        current.numbered |= number != 0;
+        current.awaitsJournal |= number != 0 || entry.isJournaled() && links.queue.journal().isReplicated();
     }
 
     /** Settles a message without numbering it. It uses the window meanwhile, which bounds the work per iteration. */
@@ -179,7 +179,7 @@ public final class LinkConsumer {
         OutputBatch batch = current;
         current = null;
         stream.flush();
-        if (batch.numbered) {
+        if (batch.awaitsJournal) {
             // If a crash lost the number of a sent message, recovery would make the message ready again.
             links.queue.journal().whenDurable(() -> send(batch));
         } else {

@@ -266,7 +266,7 @@ public final class SlowConsumerDetector {
         ConsumerProgress progress = progress(consumer);
         progress.countsReady = !consumer.filters() && !groups.anyReady();
         LagMeasurement lag = measure(consumer, true);
-        boolean idle = isIdle(consumer) || consumer.isStopped();
+        boolean idle = isIdle(consumer) || consumer.isStopped() || consumer.replicationWaitNanos() > periodNanos / 2;
         boolean eligible =
                 progress.started && !progress.idle && !idle && progress.wasBusy() && consumer.isLocal()
                         && consumers.isEligible(consumer) && !dequeue.isDeadLetterBacklogFull();
@@ -286,7 +286,7 @@ public final class SlowConsumerDetector {
 
     /** Returns whether a message larger than the window is in flight to the socket. */
     private static boolean isSendingLarge(QueueConsumer consumer) {
-        return consumer.unwrittenBytes() > 2L * QueueConsumer.WINDOW_BYTES;
+        return consumer.unwrittenBytes() > consumer.windowLimitBytes() + QueueConsumer.WINDOW_BYTES;
     }
 
     /** A consumer receiving a large message is not slow while bytes flow, which only its own loop can tell. */
