@@ -1,0 +1,173 @@
+package io.sluicemq.simulation.cluster;
+
+import io.sluicemq.store.disk.Disk;
+import io.sluicemq.store.replica.Epoch;
+import io.sluicemq.store.replica.LogPosition;
+import io.sluicemq.store.replica.Replica;
+import io.sluicemq.store.replica.ReplicaListener;
+import io.sluicemq.store.replica.SnapshotSource;
+import io.sluicemq.store.sim.SimulatedDisk;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+
+/** One node: a real replica on simulated disks, and a broker engine for as long as the node believes that it leads. */
+final class SimulatedMember implements ReplicaListener {
+    final SimulatedDisk files = new SimulatedDisk();
+    Replica replica;
+    SimulatedLeader engine;
+
+    private final ClusterSimulation simulation;
+    private final SimulatedConsensus log;
+    private final SplittableRandom random;
+    private final int id;
+    private final SimulatedDisk meta = new SimulatedDisk();
+    private NestedWorkerScheduler workers;
+    private CompletableFuture<Epoch> epoch;
+    private long epochTerm;
+    private long partitionedUntil;
+    private boolean failed;
+
+    SimulatedMember(ClusterSimulation simulation, int id) throws IOException {
+        this.simulation = simulation;
+        this.log = simulation.log;
+        this.random = simulation.random;
+        this.id = id;
+        Replica.create(files, meta, Map.of());
+        open();
+    }
+
+    private void open() throws IOException {
+        failed = false;
+        workers = new NestedWorkerScheduler(simulation);
+        Disk markerDisk = new ForwardingDisk(meta) {
+            @Override
+            public void syncDirectory() throws IOException {
+                super.syncDirectory();
+                if (simulation.worker.equals("replica")) {
+                    apply(random.nextInt(8)); // entries arrive while a marker is being written
+                }
+            }
+        };
+        replica = Replica.open(files, markerDisk, workers, this);
+    }
+
+    void crash() throws IOException {
+        demote();
+        SimulatedDisk.Loss loss = SimulatedDisk.Loss.values()[random.nextInt(SimulatedDisk.Loss.values().length)];
+        files.crash(random, loss);
+        meta.crash(random, loss);
+        open();
+    }
+
+    /** Causes a crash in the middle of a later entry, marker or catch-up. */
+    void failDisk() {
+        SimulatedDisk disk = random.nextBoolean() ? files : meta;
+        if (random.nextBoolean()) {
+            disk.failSync(random.nextInt(1, 4));
+        } else {
+            disk.failWrite(random.nextInt(1, 4));
+        }
+    }
+
+    void partition() {
+        partitionedUntil = simulation.steps + random.nextInt(800);
+    }
+
+    void step() throws IOException {
+        if (failed) {
+            crash();
+        }
+        if (simulation.steps >= partitionedUntil || id == log.leader) {
+            apply(random.nextInt(6));
+            updateRole();
+        }
+        workers.step();
+        if (engine != null) {
+            engine.step();
+        }
+    }
+
+    void apply(int count) throws IOException {
+        long first = replica.applied().index() + 1;
+        for (long index = first; index < Math.min(first + count, log.committed.size()) && !failed; index++) {
+            SimulatedConsensus.Entry entry = log.committed.get((int) index);
+            replica.apply(entry.term(), index, ByteBuffer.wrap(entry.bytes()));
+        }
+    }
+
+    private void updateRole() throws IOException {
+        if (epoch == null) {
+            if (id == log.leader) {
+                epochTerm = log.term;
+                epoch = replica.beginEpoch(log.logOf(id));
+            }
+        } else if (engine == null && hasBegun()) {
+            engine = new SimulatedLeader(simulation, epoch.join());
+            engine.start();
+        } else if (isDeposed() && random.nextInt(10) == 0) {
+            demote();
+        }
+    }
+
+    private boolean hasBegun() {
+        return epoch != null && epoch.isDone() && !epoch.isCompletedExceptionally();
+    }
+
+    boolean isDeposed() {
+        return epochTerm != log.term
+                || epoch.isCompletedExceptionally()
+                || hasBegun() && epoch.join().ended().isDone();
+    }
+
+    private void demote() {
+        replica.endEpoch("demoted");
+        if (hasBegun()) {
+            epoch.join().close();
+        }
+        epoch = null;
+        engine = null;
+    }
+
+    /** Copies from a member that keeps applying entries, over a connection that may fail. */
+    void catchUpFrom(SimulatedMember source) throws IOException {
+        if (source == this || id == log.leader) {
+            return;
+        }
+        try (SnapshotSource snapshot = source.replica.openSnapshot()) {
+            replica.install(new SnapshotSource() {
+                @Override
+                public byte[] marker() throws IOException {
+                    return snapshot.marker();
+                }
+
+                @Override
+                public byte[] read(long fileId, long offset, int length) throws IOException {
+                    source.apply(random.nextInt(4));
+                    source.replica.flush();
+                    if (simulation.injects(8)) {
+                        throw new IOException("simulated connection failure");
+                    }
+                    return snapshot.read(fileId, offset, length);
+                }
+
+                @Override
+                public void close() {}
+            });
+        }
+    }
+
+    @Override
+    public void onMarker(LogPosition position) {}
+
+    @Override
+    public void onDocumentsChanged() {}
+
+    @Override
+    public void onFailure(IOException cause) {
+        failed = true;
+        simulation.onError(cause);
+    }
+}

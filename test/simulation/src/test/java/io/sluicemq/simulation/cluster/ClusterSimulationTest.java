@@ -1,0 +1,53 @@
+package io.sluicemq.simulation.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class ClusterSimulationTest {
+    private static final int STEPS = 2000;
+
+    @Test
+    void shouldLoseNothingConfirmedAndDeliverNothingUncommitted() {
+        ClusterSimulation.Totals totals = LongStream.range(0, 100)
+                .mapToObj(seed -> ClusterSimulation.run(seed, STEPS, PlantedFault.NONE))
+                .reduce(ClusterSimulation.Totals::plus)
+                .orElseThrow();
+
+        assertThat(totals.epochs()).isGreaterThan(400);
+        assertThat(totals.confirmed()).isGreaterThan(2000);
+    }
+
+    @Test
+    void shouldRepeatARunFromItsSeed() {
+        assertThat(ClusterSimulation.run(7, STEPS, PlantedFault.NONE))
+                .isEqualTo(ClusterSimulation.run(7, STEPS, PlantedFault.NONE));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "EARLY_CONFIRM, confirmed but lost",
+        "NO_APPLY_RULE, confirmed but lost",
+        "EARLY_DELIVERY, delivered but uncommitted"
+    })
+    void shouldDetectAPlantedFault(PlantedFault fault, String violation) {
+        assertThat(LongStream.range(0, 2000).filter(seed -> violation(seed, fault).startsWith(violation)).findFirst())
+                .isPresent();
+    }
+
+    private static String violation(long seed, PlantedFault fault) {
+        try {
+            ClusterSimulation.run(seed, STEPS / 2, fault);
+            return "";
+        } catch (AssertionError e) {
+            Throwable cause = e;
+            while (cause.getCause() != null) {
+                cause = cause.getCause();
+            }
+            return String.valueOf(cause.getMessage());
+        }
+    }
+}
