@@ -4,7 +4,7 @@ package io.sluicemq.selector;
  * A left-associative chain of operations of equal precedence, with Java's numeric promotion (§3.8.1.2). Evaluates to
  * null for a non-numeric operand or an integer division by zero.
  *
- * @param operators the operators between the operands: {@code + - * /}
+ * @param operators the operators between the operands: {@code + - * / %}
  */
 record ArithmeticExpression(SelectorExpression[] operands, char[] operators) implements SelectorExpression {
 
@@ -24,7 +24,7 @@ record ArithmeticExpression(SelectorExpression[] operands, char[] operators) imp
             }
             Number number = (Number) operand;
             if (exact && NumericTypes.isExact(number)) {
-                if (operators[i] == '/' && number.longValue() == 0) {
+                if ((operators[i] == '/' || operators[i] == '%') && number.longValue() == 0) {
                     return null;
                 }
                 longResult = compute(longResult, operators[i], number.longValue());
@@ -45,6 +45,7 @@ record ArithmeticExpression(SelectorExpression[] operands, char[] operators) imp
             case '+' -> left + right;
             case '-' -> left - right;
             case '*' -> left * right;
+            case '%' -> left % right;
             default -> left / right;
         };
     }
@@ -54,6 +55,7 @@ record ArithmeticExpression(SelectorExpression[] operands, char[] operators) imp
             case '+' -> left + right;
             case '-' -> left - right;
             case '*' -> left * right;
+            case '%' -> left % right;
             default -> left / right;
         };
     }

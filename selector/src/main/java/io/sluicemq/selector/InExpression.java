@@ -2,17 +2,13 @@ package io.sluicemq.selector;
 
 import java.util.Set;
 
-/** [NOT] IN (§3.8.1.2): unknown if the property is absent. */
+/** [NOT] IN (§3.8.1.2): unknown if the property is absent or not a string. */
 record InExpression(IdentifierExpression identifier, boolean negated, Set<String> strings)
         implements SelectorExpression {
 
     @Override
     public Object evaluate(SelectorInput message) {
-        Object value = identifier.evaluate(message);
-        if (value == null) {
-            return null;
-        }
-        return (value instanceof String string && strings.contains(string)) != negated;
+        return identifier.evaluate(message) instanceof String string ? strings.contains(string) != negated : null;
     }
 
     @Override

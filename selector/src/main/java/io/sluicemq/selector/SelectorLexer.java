@@ -107,7 +107,7 @@ final class SelectorLexer {
         String symbol = String.valueOf(first);
         if (text.startsWith("<>", at) || text.startsWith("<=", at) || text.startsWith(">=", at)) {
             symbol = text.substring(at, at + 2);
-        } else if ("=<>+-*/(),".indexOf(first) < 0) {
+        } else if ("=<>+-*/%(),".indexOf(first) < 0) {
             throw new InvalidSelectorException(
                     text.startsWith("!=", at)
                             ? "!= is not supported; use <>"

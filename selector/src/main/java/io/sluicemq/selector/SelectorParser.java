@@ -24,7 +24,7 @@ import java.util.Set;
  *                     | [NOT] LIKE string [ESCAPE string]
  *                     | IS [NOT] NULL ]
  *   sum        := product (("+" | "-") product)*
- *   product    := signed (("*" | "/") signed)*
+ *   product    := signed (("*" | "/" | "%") signed)*
  *   signed     := ("+" | "-") signed | operand
  *   operand    := literal | identifier | "(" or ")"
  * </pre>
@@ -235,12 +235,12 @@ final class SelectorParser {
     private SelectorExpression product() throws InvalidSelectorException {
         int begin = token.position();
         SelectorExpression first = signed();
-        if (!isSymbol('*', '/')) {
+        if (!isMultiplicative()) {
             return first;
         }
         List<SelectorExpression> operands = new ArrayList<>(List.of(number(first, begin)));
         StringBuilder operators = new StringBuilder();
-        while (isSymbol('*', '/')) {
+        while (isMultiplicative()) {
             operators.append(token.text());
             advance();
             int position = token.position();
@@ -413,5 +413,10 @@ final class SelectorParser {
     private InvalidSelectorException unexpected(String expected) {
         return new InvalidSelectorException("expected " + expected + ", but found " + token.description(),
                 token.position());
+    }
+
+    /** The remainder operator is an extension of Artemis and Qpid. */
+    private boolean isMultiplicative() {
+        return isSymbol('*', '/') || isSymbol('%', '%');
     }
 }

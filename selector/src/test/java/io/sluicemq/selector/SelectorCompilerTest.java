@@ -100,8 +100,10 @@ class SelectorCompilerTest {
         "i + 1 BETWEEN i AND i + 2", "NOT i BETWEEN 8 AND 9", "d BETWEEN 1 AND 2", "NOT (s BETWEEN 1 AND 2)",
         "NOT (s NOT BETWEEN 1 AND 2)", "NOT (i BETWEEN 8 AND absent)", "i NOT BETWEEN absent AND 6",
         "i NOT BETWEEN 8 AND absent",
+        // remainder
+        "i % 2 = 1", "-i % 4 = -3", "1 + i % 4 * 2 = 7", "7.5 % 2 = 1.5",
         // IN
-        "s IN ('x', 'abc')", "s IN ('abc')", "s NOT IN ('x', 'y')", "s in('abc','abc')", "i NOT IN ('7')",
+        "s IN ('x', 'abc')", "s IN ('abc')", "s NOT IN ('x', 'y')", "s in('abc','abc')",
         "NOT s IN ('x')", "quote IN ('it''s')",
         // LIKE
         "s LIKE 'abc'", "s LIKE 'a%'", "s LIKE '%c'", "s LIKE '%'", "s LIKE 'a_c'", "s LIKE '___'", "s LIKE '%b%'",
@@ -119,7 +121,7 @@ class SelectorCompilerTest {
     @ParameterizedTest
     @ValueSource(strings = {
         "absent", "absent = 1", "absent <> 1", "absent = absent", "absent < 1", "absent IN ('a')",
-        "absent NOT IN ('a')",
+        "absent NOT IN ('a')", "i IN ('7')", "i NOT IN ('7')", "yes NOT IN ('a')", "i % 0 = 0", "s % 2 = 0",
         "absent LIKE '%'", "absent NOT LIKE '%'", "absent BETWEEN 1 AND 2", "absent NOT BETWEEN 1 AND 2",
         "absent = 1 AND TRUE", "absent = 1 OR FALSE", "absent + 1 = 1", "-absent = 1", "s + 1 = 1", "-s = 1", "s", "i",
         "other", "i / 0 = 1", "i / 0 <> 1", "7 / (i - 7) = 0", "0 / 0 = 0", "1 + 1 / 0 = 1", "absent / 0 = 1",

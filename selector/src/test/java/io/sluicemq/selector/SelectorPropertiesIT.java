@@ -282,7 +282,7 @@ class SelectorPropertiesIT {
                 name + (negated ? " NOT" : "") + " IN ('" + String.join("', '", strings) + "')",
                 p -> {
                     Object value = p.get(name);
-                    return value == null ? null : strings.contains(value) != negated;
+                    return value instanceof String ? strings.contains(value) != negated : null;
                 });
     }
 }
