@@ -11,6 +11,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.MatchingLimitException;
 import io.sluicemq.broker.routing.RoutingTable;
@@ -169,7 +170,8 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
         List<QueueProxy> targets = new ArrayList<>();
         for (int i = 0; i < routes.size(); i++) {
             Queue target = routes.get(i).queue();
-            if (atLeastOnce && target.isRemoved() || !target.options().accepts(deadLetter, null, routes.size())) {
+            if (atLeastOnce && target.isRemoved() || !target.options().accepts(deadLetter, null, routes.size())
+                    || !BindingFilter.anyAccepts(routes.filters().get(routes.get(i)), deadLetter, routes.size())) {
                 continue;
             }
             if (reason == DeadLetterEvent.Reason.REJECTED

@@ -3,19 +3,23 @@ package io.sluicemq.broker.eventloop;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 
 /**
  * The queues that a message is routed to. Immutable.
  *
  * @param journaledIds the ids of the journaled targets
  * @param isSelective whether any target filters messages; see {@link #forMessage}
+ * @param filters see {@link TargetQueueSet#filters}
  */
-public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean isSelective) {
+public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean isSelective,
+        Map<QueueProxy, List<BindingFilter>> filters) {
 
-    public static final RoutingResult EMPTY = new RoutingResult(new QueueProxy[0], new long[0], false);
+    public static final RoutingResult EMPTY = new RoutingResult(new QueueProxy[0], new long[0], false, Map.of());
 
     public static RoutingResult of(TargetQueueSet<QueueProxy> found) {
         int size = found.size();
@@ -26,12 +30,16 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         for (int i = 0; i < size; i++) {
             targets[i] = found.get(i);
         }
-        return of(targets);
+        return filtered(targets, found.filters());
     }
 
     public static RoutingResult of(QueueProxy... targets) {
+        return filtered(targets, Map.of());
+    }
+
+    private static RoutingResult filtered(QueueProxy[] targets, Map<QueueProxy, List<BindingFilter>> filters) {
         int journaled = 0;
-        boolean selective = false;
+        boolean selective = !filters.isEmpty();
         for (QueueProxy target : targets) {
             selective |= target.queue().options().isSelective();
             journaled += target.queue().isJournaled() ? 1 : 0;
@@ -43,7 +51,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
                 ids[next++] = target.queue().id();
             }
         }
-        return new RoutingResult(targets, ids, selective);
+        return new RoutingResult(targets, ids, selective, filters);
     }
 
     /** Estimates the work of {@link #forMessage}, in units of {@link MessageFilter#cost}. */
@@ -52,6 +60,9 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         for (QueueProxy target : targets) {
             MessageFilter filter = target.queue().options().filter();
             cost += filter == null ? 0 : Math.min(filter.cost(message), MessageFilter.INLINE_COST);
+            for (BindingFilter each : filters.getOrDefault(target, List.of())) {
+                cost += each.cost(message);
+            }
         }
         return cost;
     }
@@ -61,11 +72,17 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         int count = 0;
         QueueProxy[] matching = new QueueProxy[targets.length];
         for (QueueProxy target : targets) {
-            if (target.queue().options().accepts(message, publisher, targets.length)) {
+            if (target.queue().options().accepts(message, publisher, targets.length)
+                    && BindingFilter.anyAccepts(filters.get(target), message, targets.length)) {
                 matching[count++] = target;
             }
         }
         return count == targets.length ? this : count == 0 ? EMPTY : of(Arrays.copyOf(matching, count));
+    }
+
+    /** Returns the number of binding filters that this route retains. */
+    public int filterCount() {
+        return filters.isEmpty() ? 0 : filters.values().stream().mapToInt(List::size).sum();
     }
 
     public int size() {

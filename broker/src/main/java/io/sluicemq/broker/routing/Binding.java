@@ -6,7 +6,7 @@ import java.util.Objects;
  * Routes messages from an exchange to a queue or another exchange. All components form its identity.
  *
  * @param routingKey interpreted by the exchange type; may be empty but not null
- * @param arguments the criteria of a headers exchange; for other types they only distinguish bindings
+ * @param arguments the criteria of a headers exchange; a {@link BindingFilter} for any type
  */
 public record Binding(String source, Kind kind, String destination, String routingKey, RoutingArguments arguments) {
 
@@ -38,5 +38,9 @@ public record Binding(String source, Kind kind, String destination, String routi
 
     public static Binding toExchange(String source, String destination, String routingKey) {
         return toExchange(source, destination, routingKey, RoutingArguments.NONE);
+    }
+
+    boolean isFiltered() {
+        return kind == Kind.QUEUE && BindingFilter.isRequested(arguments.asMap());
     }
 }

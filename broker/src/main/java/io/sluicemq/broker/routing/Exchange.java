@@ -13,17 +13,22 @@ public final class Exchange<Q> {
     private final int exchangeBindings;
 
     private final BindingIndex<Q> index;
+    /** The bindings with a {@link BindingFilter}; null until there is one. */
+    private final BindingIndex<FilteredTarget<Q>> filtered;
+
     private final Object stamp = new Object();
 
-    private Exchange(ExchangeSpec spec, HashSet<Binding> bindings, int exchangeBindings, BindingIndex<Q> index) {
+    private Exchange(ExchangeSpec spec, HashSet<Binding> bindings, int exchangeBindings, BindingIndex<Q> index,
+            BindingIndex<FilteredTarget<Q>> filtered) {
         this.spec = spec;
         this.bindings = bindings;
         this.exchangeBindings = exchangeBindings;
         this.index = index;
+        this.filtered = filtered;
     }
 
     static <Q> Exchange<Q> of(ExchangeSpec spec) {
-        return new Exchange<>(spec, HashSet.empty(), 0, spec.type().emptyIndex());
+        return new Exchange<>(spec, HashSet.empty(), 0, spec.type().emptyIndex(), null);
     }
 
     public String name() {
@@ -66,26 +71,39 @@ public final class Exchange<Q> {
     }
 
     Exchange<Q> with(Binding binding, Q queue) {
+        if (binding.isFiltered()) {
+            BindingIndex<FilteredTarget<Q>> before = filtered == null ? spec.type().emptyIndex() : filtered;
+            return new Exchange<>(spec, bindings.add(binding), exchangeBindings, index,
+                    before.with(binding, new FilteredTarget<>(queue, binding)));
+        }
         int more = binding.kind() == Binding.Kind.EXCHANGE ? 1 : 0;
         return new Exchange<>(
-                spec, bindings.add(binding), exchangeBindings + more, index.with(binding, queue));
+                spec, bindings.add(binding), exchangeBindings + more, index.with(binding, queue), filtered);
     }
 
     Exchange<Q> without(Binding binding, Q queue) {
+        if (binding.isFiltered()) {
+            return new Exchange<>(spec, bindings.remove(binding), exchangeBindings, index,
+                    filtered.without(binding, new FilteredTarget<>(queue, binding)));
+        }
         int fewer = binding.kind() == Binding.Kind.EXCHANGE ? 1 : 0;
         return new Exchange<>(
-                spec, bindings.remove(binding), exchangeBindings - fewer, index.without(binding, queue));
+                spec, bindings.remove(binding), exchangeBindings - fewer, index.without(binding, queue), filtered);
     }
 
     /** Adds the destinations matching any of the keys to {@code out}; returns whether any matched. */
     boolean match(String routingKey, List<String> extraKeys, MessageHeaderSupplier headers, TargetQueueSet<Q> out) {
-        out.charge(TargetQueueSet.STEP_COST + routingKey.length());
-        boolean matched = index.match(routingKey, headers, out);
+        boolean matched = matchKey(routingKey, headers, out);
         for (int i = 0; i < extraKeys.size(); i++) {
-            out.charge(TargetQueueSet.STEP_COST + extraKeys.get(i).length());
-            matched |= index.match(extraKeys.get(i), headers, out);
+            matched |= matchKey(extraKeys.get(i), headers, out);
         }
         return matched;
+    }
+
+    private boolean matchKey(String key, MessageHeaderSupplier headers, TargetQueueSet<Q> out) {
+        out.charge(TargetQueueSet.STEP_COST + key.length());
+        boolean matched = index.match(key, headers, out);
+        return (filtered != null && filtered.match(key, headers, out.candidates())) || matched;
     }
 
     /** See {@link RoutingTable#routeStamp}. Not valid for the default exchange. */

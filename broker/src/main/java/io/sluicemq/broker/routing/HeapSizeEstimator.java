@@ -46,7 +46,8 @@ public final class HeapSizeEstimator {
             case DIRECT, FANOUT -> 0;
         };
         return BINDING_BYTES + indexBytes + ofValue(binding.source()) + ofValue(binding.destination())
-                + ofValue(binding.routingKey()) + ofArguments(binding.arguments());
+                + ofValue(binding.routingKey()) + ofArguments(binding.arguments())
+                + SELECTOR_CHARACTER_BYTES * BindingFilter.selectorOf(binding.arguments().asMap()).length();
     }
 
     private static long ofArguments(RoutingArguments arguments) {

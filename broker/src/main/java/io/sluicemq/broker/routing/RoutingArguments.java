@@ -17,13 +17,15 @@ import java.util.Map;
  */
 public final class RoutingArguments {
 
-    public static final RoutingArguments NONE = new RoutingArguments(Map.of(), Map.of());
+    public static final RoutingArguments NONE = new RoutingArguments(Map.of(), Map.of(), BindingFilter.NONE);
 
     private final Map<String, Object> original;
     private final Map<String, Object> normalized;
     private final int hash;
+    private final BindingFilter filter;
 
-    private RoutingArguments(Map<String, Object> original, Map<String, Object> normalized) {
+    private RoutingArguments(Map<String, Object> original, Map<String, Object> normalized, BindingFilter filter) {
+        this.filter = filter;
         this.original = original;
         this.normalized = normalized;
         this.hash = normalized.hashCode();
@@ -36,7 +38,16 @@ public final class RoutingArguments {
         }
         Map<String, Object> normalized = HashMap.newHashMap(original.size());
         original.forEach((key, value) -> normalized.put(key, normalize(value)));
-        return new RoutingArguments(Collections.unmodifiableMap(new LinkedHashMap<>(original)), normalized);
+        return new RoutingArguments(Collections.unmodifiableMap(new LinkedHashMap<>(original)), normalized, BindingFilter.NONE);
+    }
+
+    /** Returns equal arguments that carry the filter compiled from them. */
+    public RoutingArguments withFilter(BindingFilter compiled) {
+        return new RoutingArguments(original, normalized, compiled);
+    }
+
+    BindingFilter filter() {
+        return filter;
     }
 
     /** Returns the original arguments, ordered and unmodifiable. */

@@ -173,6 +173,7 @@ public final class RoutingTable<Q> {
             }
         }
         visited.clear();
+        out.addCandidates();
     }
 
     private void routeByName(String routingKey, List<String> extraKeys, TargetQueueSet<Q> out) {
@@ -311,6 +312,13 @@ public final class RoutingTable<Q> {
                                 withTo(toExchanges, binding),
                                 queuesStamp);
                 });
+    }
+
+    /** Replaces the {@link BindingFilter} of an existing binding to a queue. */
+    public RoutingTable<Q> withFilterOf(Binding binding) {
+        Q queue = queue(binding.destination());
+        Exchange<Q> source = exchange(binding.source()).without(binding, queue).with(binding, queue);
+        return new RoutingTable<>(exchanges.put(binding.source(), source), queues, toQueues, toExchanges, queuesStamp);
     }
 
     private static HashMap<String, HashSet<Binding>> withTo(

@@ -1,6 +1,10 @@
 package io.sluicemq.broker.routing;
 
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
 
 /**
  * The target queues of a message, deduplicated by identity. Calls to {@link RoutingTable#route} accumulate until
@@ -14,6 +18,7 @@ public final class TargetQueueSet<Q> {
     private final long maxWork;
     private long work;
     private final DistinctList<Q> queues = new DistinctList<>();
+    private Map<Q, List<BindingFilter>> filters = Map.of();
 
     // Scratch state, empty between routing calls.
 
@@ -24,6 +29,8 @@ public final class TargetQueueSet<Q> {
     private String[] reached = new String[8];
 
     private int reachedCount;
+    /** The filtered bindings whose key matched; created on first use. */
+    private TargetQueueSet<FilteredTarget<Q>> candidates;
 
     private final TopicMatcher<Q> topicMatcher = new TopicMatcher<>();
 
@@ -73,8 +80,46 @@ public final class TargetQueueSet<Q> {
         work = 0;
         queues.clear();
         visited.clear();
+        filters = Map.of();
+        if (candidates != null) {
+            candidates.clear();
+        }
         Arrays.fill(reached, 0, reachedCount, null);
         reachedCount = 0;
+    }
+
+    /**
+     * Returns the filters of the queues that were reached only through filtered bindings. The caller applies them to
+     * each message, so that routes stay cacheable. The map remains valid after {@link #clear}.
+     */
+    public Map<Q, List<BindingFilter>> filters() {
+        return filters;
+    }
+
+    TargetQueueSet<FilteredTarget<Q>> candidates() {
+        if (candidates == null) {
+            candidates = new TargetQueueSet<>(maxWork);
+        }
+        return candidates;
+    }
+
+    /** Adds the {@link #candidates}, once all unconditional targets are known. */
+    void addCandidates() {
+        if (candidates == null) {
+            return;
+        }
+        charge(candidates.work);
+        if (!candidates.isEmpty()) {
+            filters = new IdentityHashMap<>(filters);
+        }
+        for (int i = 0; i < candidates.size(); i++) {
+            FilteredTarget<Q> target = candidates.get(i);
+            if (queues.add(target.queue()) || filters.containsKey(target.queue())) {
+                filters.computeIfAbsent(target.queue(), _ -> new ArrayList<>(1))
+                        .add(target.binding().arguments().filter());
+            }
+        }
+        candidates.clear();
     }
 
     void addAll(BindingTargets<Q> targets) {

@@ -126,7 +126,7 @@ final class RouteCache {
             routes.clear();
         }
         int size = route.size();
-        if (stamp != null && size <= MAX_TARGETS) {
+        if (stamp != null && size <= MAX_TARGETS && route.filterCount() <= MAX_TARGETS) {
             entry.exchange = message.exchange();
             entry.routingKey = message.routingKey();
             entry.version = table.version();

@@ -22,6 +22,7 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.recovery.RecoveredQueue;
 import io.sluicemq.broker.recovery.RecoveredVirtualHost;
 import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
@@ -141,20 +142,40 @@ public final class TopologyWriter {
             response.failed(home.loop, new BrokerError.Locked(spec.destination(), host.name()));
             return;
         }
-        Binding binding = toBinding(spec);
-        RoutingTableUpdateResult<QueueProxy> outcome = published.get().bind(binding);
-        boolean applied = outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy>;
-        if (applied) {
-            if (!charge(session, TopologyBudget.bytesOf(binding, published.get()), spec.destination(), response)) {
-                return;
-            }
-            home.counters.bindings++;
+        BindingSpec effective = queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue());
+        Kind kind = spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE;
+        Binding binding;
+        try {
+            binding = BindingFactory.compile(effective, host.filters(), session);
+        } catch (IllegalArgumentException e) {
+            response.failed(home.loop, new BrokerError.InvalidArgument(
+                    kind, spec.destination(), host.name(), BindingFilter.SELECTOR, e.getMessage()));
+            return;
         }
-        TopologyRecord record = isDurable(published.get(), binding) ? bound(spec) : null;
-        apply(outcome, record, CompletionParticipant.Command.BIND, spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE,
-                spec.destination(), response);
-        if (applied) {
-            host.onBound(binding);
+        RoutingTableUpdateResult<QueueProxy> outcome = published.get().bind(binding);
+        TopologyRecord record = isDurable(published.get(), binding) ? bound(effective) : null;
+        if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            if (charge(session, TopologyBudget.bytesOf(binding, published.get()), spec.destination(), response)) {
+                home.counters.bindings++;
+                publish(applied, record);
+                host.onBound(binding);
+                removeReplacedBy(binding);
+                respond(CompletionParticipant.Command.BIND, record != null, response, null);
+            }
+            return;
+        }
+        if (outcome instanceof RoutingTableUpdateResult.Unchanged<QueueProxy>
+                && BindingFilter.isNoLocal(effective.arguments())) {
+            published.publish(published.get().withFilterOf(binding));
+        }
+        apply(outcome, record, CompletionParticipant.Command.BIND, kind, spec.destination(), response);
+    }
+
+    private void removeReplacedBy(Binding added) {
+        for (Binding each : BindingFactory.replacedBy(added, published.get())) {
+            if (published.get().unbind(each) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+                publish(applied, null);
+            }
         }
     }
 
@@ -187,21 +208,12 @@ public final class TopologyWriter {
         }
         // publish() journals the removal.
         apply(
-                published.get().unbind(toBinding(spec)),
+                published.get().unbind(BindingFactory.of(queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue()))),
                 null,
                 CompletionParticipant.Command.UNBIND,
                 spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE,
                 spec.destination(),
                 response);
-    }
-
-    private static Binding toBinding(BindingSpec spec) {
-        return new Binding(
-                spec.source(),
-                spec.toExchange() ? Binding.Kind.EXCHANGE : Binding.Kind.QUEUE,
-                spec.destination(),
-                spec.routingKey(),
-                RoutingArguments.of(spec.arguments()));
     }
 
     /** @param added the journal record for a durable addition, or null */
@@ -423,7 +435,7 @@ public final class TopologyWriter {
             return;
         }
         long bytes = TopologyBudget.bytesOf(spec, options)
-                + (bound == null ? 0 : TopologyBudget.bytesOf(toBinding(bound.binding(spec.name())), published.get()));
+                + (bound == null ? 0 : TopologyBudget.bytesOf(BindingFactory.of(bound.binding(spec.name())), published.get()));
         if (!charge(session, bytes, spec.name(), response)) {
             host.usage().queues().release(1);
             host.queuesByUser().release(user.name());
@@ -481,7 +493,7 @@ public final class TopologyWriter {
 
     private void bind(String queue, InitialBinding bound) {
         BindingSpec spec = bound.binding(queue);
-        Binding binding = toBinding(spec);
+        Binding binding = BindingFactory.of(spec);
         switch (published.get().bind(binding)) {
             case RoutingTableUpdateResult.Applied<QueueProxy> applied -> {
                 home.counters.bindings++;
@@ -570,9 +582,7 @@ public final class TopologyWriter {
             }
         }
         for (TopologyRecord.Bound each : recovered.bindings()) {
-            Binding binding = new Binding(
-                    each.source(), each.toExchange() ? Binding.Kind.EXCHANGE : Binding.Kind.QUEUE,
-                    each.destination(), each.routingKey(), RoutingArguments.of(each.arguments()));
+            Binding binding = BindingFactory.restore(each, host.filters());
             if (table.bind(binding) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 bindings++;

@@ -50,13 +50,13 @@ public final class MessageGroups {
     }
 
     public void onAdded(QueueEntry entry) {
-        if (entry.message.group() != null && readyMessages++ == 0) {
+        if (entry.mayHaveGroup() && readyMessages++ == 0) {
             consumers.resetUnfilteredCursors();
         }
     }
 
     public void onRemoved(QueueEntry entry) {
-        if (entry.message.group() != null && --readyMessages == 0) {
+        if (entry.mayHaveGroup() && --readyMessages == 0) {
             // Consumers may have left the rotation because nothing matched.
             consumers.resetUnfilteredCursors();
         }
@@ -65,12 +65,12 @@ public final class MessageGroups {
     /** Returns whether the message matches the consumer and its group, if any, may go to that consumer. */
     public boolean accepts(QueueConsumer consumer, QueueEntry entry) {
         boolean ignoresGroups = consumer.browses() || consumer.hasEnded(); // a get is an ended consumer
-        return consumer.matches(entry) && (entry.message.group() == null || ignoresGroups || allows(entry, consumer));
+        return consumer.matches(entry) && (entry.group() == null || ignoresGroups || allows(entry, consumer));
     }
 
     /** Returns the {@link MessageFilter#cost} of {@link #accepts}. */
     public long cost(QueueConsumer consumer, QueueEntry entry) {
-        String group = entry.message.group();
+        String group = entry.group();
         QueueConsumer owner = owners == null || group == null ? null : owners[bucket(group)];
         return consumer.matchCost(entry) + (owner == null || owner == consumer ? 0 : owner.matchCost(entry));
     }
@@ -81,11 +81,11 @@ public final class MessageGroups {
 
     /** Suspends the entry's group, if any, so that later messages do not overtake it during its redelivery delay. */
     public void onDelayed(QueueEntry entry) {
-        if (entry.message.group() != null) {
+        if (entry.group() != null) {
             if (delayed == null) {
                 delayed = new HashMap<>();
             }
-            delayed.merge(entry.message.group(), 1, Integer::sum);
+            delayed.merge(entry.group(), 1, Integer::sum);
         }
     }
 
@@ -100,19 +100,19 @@ public final class MessageGroups {
     }
 
     private boolean allows(QueueEntry entry, QueueConsumer consumer) {
-        if (delayed != null && delayed.containsKey(entry.message.group())) {
+        if (delayed != null && delayed.containsKey(entry.group())) {
             return false;
         }
         if (owners == null) {
             return true;
         }
-        QueueConsumer owner = owners[bucket(entry.message.group())];
+        QueueConsumer owner = owners[bucket(entry.group())];
         return owner == null || owner == consumer || !owner.hasEnded() && !owner.matches(entry);
     }
 
     /** Returns {@code consumer} or, for an unowned group, an equally eligible one with fewer groups. */
     public QueueConsumer chooseConsumer(QueueEntry entry, QueueConsumer consumer) {
-        if (entry.message.group() == null || owners != null && owners[bucket(entry.message.group())] != null) {
+        if (entry.group() == null || owners != null && owners[bucket(entry.group())] != null) {
             return consumer;
         }
         QueueConsumer chosen = consumer;
@@ -131,14 +131,15 @@ public final class MessageGroups {
     }
 
     public void onDelivered(QueueEntry entry, QueueConsumer consumer) {
-        if (entry.message.group() == null || consumer.hasEnded()) {
+        if (entry.group() == null || consumer.hasEnded()
+                || consumer.isPresettled() && entry.queue.options().sharedGroups()) {
             return;
         }
         if (owners == null) {
             owners = new QueueConsumer[memory.tryAcquire(BUCKETS_BYTES, memory.limit() / 4) ? BUCKETS : FEW_BUCKETS];
             unsettled = new int[owners.length];
         }
-        int bucket = bucket(entry.message.group());
+        int bucket = bucket(entry.group());
         if (owners[bucket] == null) {
             owners[bucket] = consumer;
             consumer.groups++;
@@ -151,9 +152,10 @@ public final class MessageGroups {
 
     public void onSettled(QueueEntry entry, QueueConsumer consumer) {
         entry.inGroup = false;
-        int bucket = bucket(entry.message.group());
+        int bucket = bucket(entry.group());
         unsettled[bucket]--;
-        if (unsettled[bucket] == 0 && consumer.hasEnded()) {
+        if (unsettled[bucket] == 0 && (consumer.hasEnded() || entry.queue.options().sharedGroups())) {
+            consumer.groups--;
             owners[bucket] = null;
             consumers.resetCursors();
         }

@@ -149,7 +149,7 @@ public final class RedeliveryScheduler {
         if (heap.isEmpty()) {
             heap = null;
         }
-        String group = entry.message.group();
+        String group = entry.group();
         unacked.remove(entry);
         allowance.remove(entry.message);
         sizeBytes -= entry.message.sizeBytes();

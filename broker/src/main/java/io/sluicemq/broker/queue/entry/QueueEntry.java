@@ -87,6 +87,8 @@ public final class QueueEntry implements Delivery, Runnable {
 
     private Completion completion;
     private boolean committed;
+    /** Caches the queue's group header, which paging can remove: 0 if unread, −1 if absent, otherwise its hash. */
+    private short groupHash;
 
     public QueueEntry(QueueEntryOwner queue, Message message, long sequence, long expiresAtMillis) {
         this.queue = queue;
@@ -102,6 +104,24 @@ public final class QueueEntry implements Delivery, Runnable {
         copy.acquired = acquired;
         copy.deliveryCount = deliveryCount;
         return copy;
+    }
+
+    /** Returns whether {@link #group} can be non-null, without reading the message. */
+    public boolean mayHaveGroup() {
+        return message.group() != null || queue.options().groupHeader() != null;
+    }
+
+    /** Returns the message's group in this queue, or null. */
+    public String group() {
+        String header = queue.options().groupHeader();
+        if (header == null) {
+            return message.group();
+        }
+        if (groupHash == 0) {
+            Object value = message.hasContent() ? message.format().selectorValue(message, header) : null;
+            groupHash = (short) (value == null ? -1 : 1 + Math.floorMod(value.hashCode(), Short.MAX_VALUE));
+        }
+        return groupHash < 0 ? null : Short.toString(groupHash);
     }
 
     public boolean isReady() {

@@ -35,8 +35,8 @@ public enum ArgumentValidator {
             "overflowPolicy",
             "sortKey"),
     EXCHANGE("qpid.*", "x-qpid-*", "alternateBinding", "alternateExchange", "unroutableMessageBehaviour"),
-    BINDING("x-filter-jms-selector", "x-replacement-routing-key", "qpid.exclusive-binding", "qpid.fed.*"),
-    CONSUMER("x-stream-*", "x-credit", "x-filter", "x-filter-auto-close", "x-qpid-replay-period");
+    BINDING("x-replacement-routing-key", "qpid.exclusive-binding", "qpid.fed.*"),
+    CONSUMER("x-stream-*", "x-credit", "x-filter", "x-qpid-replay-period");
 
     private static final String CONSUMER_TIMEOUT = "x-consumer-timeout";
 

@@ -38,6 +38,8 @@ import java.util.function.Function;
  * qpid.max_count, qpid.max_size                as x-max-length, x-max-length-bytes
  * qpid.policy_type           ring (drop-head), reject (reject-publish, default)
  * x-qpid-maximum-delivery-count                as x-delivery-limit, counting the last delivery; 0 for none
+ * qpid.group_header_key      header name                 groups messages by this header instead of their group ID
+ * qpid.shared_msg_group      0, 1                        frees a group whenever it has no unacknowledged messages
  * no-local                   boolean                     drops messages published by the owning connection
  * x-filter                   selector                    only matching messages are routed to the queue
  * x-no-local                 client ID                   messages from this client are not routed to the queue
@@ -68,7 +70,9 @@ public record QueueOptions(
         boolean noLocal,
         MessageFilter filter,
         String noLocalIdentity,
-        boolean deadLettersAtLeastOnce) {
+        boolean deadLettersAtLeastOnce,
+        String groupHeader,
+        boolean sharedGroups) {
 
     /** The value of a numeric option that is not set. */
     public static final long NONE = -1;
@@ -102,7 +106,8 @@ public record QueueOptions(
                 maxPriority, singleActiveConsumer,
                 effectiveDeliveryLimit(settings), quorum, settings.redelivery(),
                 noLocal, filter, noLocalIdentity,
-                deadLettersAtLeastOnce || inheritsTarget || !deadLetters() && settings.expiryAddress() != null);
+                deadLettersAtLeastOnce || inheritsTarget || !deadLetters() && settings.expiryAddress() != null,
+                groupHeader, sharedGroups);
     }
 
     private long effectiveDeliveryLimit(DeadLetterSettings settings) {
@@ -257,7 +262,8 @@ public record QueueOptions(
                 "DELETE_ON_NO_LINKS");
         String exclusivity = in.oneOf("qpid.exclusivity_policy", "NONE", "NONE", "CONNECTION");
         boolean exclusive = spec.exclusive() || exclusivity.equals("CONNECTION");
-        boolean autoDelete = spec.autoDelete() || lifetime.startsWith("DELETE_ON_NO_");
+        // Qpid JMS also sets auto-delete on a temporary queue, for brokers without lifetime policies.
+        boolean autoDelete = in.has("qpid.lifetime_policy") ? lifetime.startsWith("DELETE_ON_NO_") : spec.autoDelete();
         in.rejectUnsupported();
 
         return new QueueOptions(
@@ -281,7 +287,9 @@ public record QueueOptions(
                 in.flag("no-local"),
                 LinkQueueSpec.linkOf(spec) == null ? in.filter("x-filter", filters) : new LinkQueueFilter(),
                 in.identity("x-no-local"),
-                "at-least-once".equals(String.valueOf(spec.arguments().get("x-dead-letter-strategy"))));
+                "at-least-once".equals(String.valueOf(spec.arguments().get("x-dead-letter-strategy"))),
+                in.text("qpid.group_header_key", null),
+                in.qpidFlag("qpid.shared_msg_group"));
     }
 
     /** Checks a client's declaration. Recovery does not, because earlier versions stored any value. */
@@ -361,6 +369,15 @@ public record QueueOptions(
             throw invalid(name, "expected a boolean, got '" + value + "'");
         }
 
+        /** Qpid address strings give flags as booleans, numbers or text. */
+        boolean qpidFlag(String name) throws InvalidQueueArgumentException {
+            return switch (String.valueOf(values.get(name))) {
+                case "1", "true" -> true;
+                case "0", "false" -> false;
+                default -> flag(name);
+            };
+        }
+
         long number(String name, long fallback, long min, long max) throws InvalidQueueArgumentException {
             Object value = values.get(name);
             if (value == null) {
@@ -399,7 +416,7 @@ public record QueueOptions(
                                     "qpid.max_size",
                                     "qpid.policy_type",
                                     "x-qpid-maximum-delivery-count",
-                                    "x-qpid-description",
+                                    "qpid.group_header_key", "qpid.shared_msg_group", "x-qpid-description",
                                     "qpid.description" ->
                                 true;
                             default -> !name.startsWith("qpid.") && !name.startsWith("x-qpid-");

@@ -108,7 +108,7 @@ class DeliveryArgumentsTest {
     @ParameterizedTest
     @CsvSource({
         "queue, x-consumer-timeout", "queue, x-max-age", "queue, alternateBinding", "exchange, qpid.ive",
-        "binding, x-filter-jms-selector", "consumer, x-stream-offset", "consumer, x-consumer-timeout"
+        "binding, x-replacement-routing-key", "consumer, x-stream-offset", "consumer, x-consumer-timeout"
     })
     void shouldRefuseArgument(String kind, String name) throws Exception {
         declareWithMessage("q", Map.of());

@@ -1,0 +1,4 @@
+package io.sluicemq.broker.routing;
+
+/** A queue that is reached through a binding with a {@link BindingFilter}. */
+record FilteredTarget<Q>(Q queue, Binding binding) {}
