@@ -78,6 +78,7 @@
     <micrometer.version>1.18.0</micrometer.version>
     <prometheus-metrics.version>1.10.0</prometheus-metrics.version>
     <jetty.version>12.1.15</jetty.version>
+    <ratis.version>3.3.0</ratis.version>
     <protonj2.version>1.5.0</protonj2.version>
     <amqp-client.version>5.38.0</amqp-client.version>
 
@@ -203,6 +204,16 @@
         <groupId>io.prometheus</groupId>
         <artifactId>prometheus-metrics-exposition-textformats</artifactId>
         <version>${prometheus-metrics.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.ratis</groupId>
+        <artifactId>ratis-server</artifactId>
+        <version>${ratis.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.ratis</groupId>
+        <artifactId>ratis-metrics-default</artifactId>
+        <version>${ratis.version}</version>
       </dependency>
       <dependency>
         <groupId>org.eclipse.jetty</groupId>

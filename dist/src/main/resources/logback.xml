@@ -6,6 +6,8 @@
   <!-- Suppress the startup diagnostics of Netty and Jetty at every log level. -->
   <logger name="io.netty" level="WARN"/>
   <logger name="org.eclipse.jetty" level="WARN"/>
+  <!-- The cluster logs its own events. -->
+  <logger name="org.apache.ratis" level="ERROR"/>
   <!-- Commands report their own connection errors. -->
   <logger name="com.rabbitmq.client" level="OFF"/>
   <!-- Admin changes and denied access. Add an appender to write them to a separate file. -->

@@ -1,0 +1,110 @@
+package io.sluicemq.cluster;
+
+import io.sluicemq.api.admin.ClusterStatus;
+import io.sluicemq.api.admin.ClusterStatus.NodeState;
+import io.sluicemq.base.Histogram;
+import io.sluicemq.cluster.ClusterOptions.NodeAddress;
+import io.sluicemq.cluster.raft.RaftMember;
+import io.sluicemq.cluster.storage.MemberIdentity;
+import io.sluicemq.store.replica.Replica;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/** Combines the local state with the peers' latest reports, without blocking. */
+record ClusterStatusView(LocalMember local, PeerMonitor monitor, LeadershipController leadership) {
+
+    ClusterStatus status(ClusterOptions options) {
+        NodeReport self = local.report();
+        RaftMember raft = local.raft();
+        Replica replica = local.replica();
+        long commitIndex = raft == null ? self.appliedIndex() : raft.commitIndex();
+        long commitWait = leadership.commitWaitNanos();
+        List<String> waitingFor = new ArrayList<>();
+        List<String> unavailable = new ArrayList<>();
+        for (String id : self.memberIds()) {
+            String node = MemberIdentity.nodeOf(id);
+            NodeReport report = monitor.latest(node);
+            if (!report.votesAs(id)) {
+                unavailable.add(describe(node, report, self));
+            }
+            if (raft != null && commitWait > 0 && raft.syncedIndex(id) <= commitIndex) {
+                waitingFor.add(node);
+            }
+        }
+        int size = self.memberIds().size();
+        return new ClusterStatus(
+                self.clusterId().isEmpty() ? null : self.clusterId(),
+                options.node(),
+                self.state() == NodeState.NO_QUORUM && isForeign(self) ? NodeState.FAILED : self.state(),
+                reason(options.node(), self, unavailable),
+                raft == null ? null : raft.leader(),
+                raft == null ? 0 : raft.term(),
+                commitIndex,
+                leadership.elections(),
+                size - unavailable.size() - (size / 2 + 1),
+                TimeUnit.NANOSECONDS.toMillis(commitWait),
+                waitingFor,
+                members(options, self, commitIndex),
+                replica == null ? Histogram.ofLatencies().snapshot() : replica.commitNanos(),
+                replica == null ? Histogram.ofSizes().snapshot() : replica.entryBytes());
+    }
+
+    /** Returns whether another cluster is working on the configured nodes. */
+    private boolean isForeign(NodeReport self) {
+        return monitor.peers().stream()
+                .map(monitor::latest)
+                .anyMatch(peer -> peer.isForeignTo(self) && peer.state() == NodeState.LEADER);
+    }
+
+    private static String reason(String node, NodeReport self, List<String> unavailable) {
+        if (self.state() != NodeState.NO_QUORUM) {
+            return self.problem().isEmpty() ? "" : "node " + node + " is " + self.problem();
+        }
+        int size = self.memberIds().size();
+        String summary = size - unavailable.size() > size / 2
+                ? "no leader: an election is in progress"
+                : "no quorum: a majority needs " + (size / 2 + 1) + " of " + size + " members";
+        return unavailable.isEmpty() ? summary : summary + "; " + String.join("; ", unavailable);
+    }
+
+    /** Says why a node does not count towards a majority, starting with its name. */
+    static String describe(String node, NodeReport report, NodeReport self) {
+        if (report.state() == NodeState.UNREACHABLE) {
+            return node + " is unreachable (" + report.problem() + ")";
+        }
+        if (report.isForeignTo(self)) {
+            return node + " belongs to another cluster (" + report.clusterId() + ")";
+        }
+        return node + " is " + (report.problem().isEmpty() ? "not following the leader" : report.problem());
+    }
+
+    private List<ClusterStatus.Member> members(ClusterOptions options, NodeReport self, long commitIndex) {
+        Map<String, NodeReport> reports = new TreeMap<>();
+        Stream.concat(options.nodes().keySet().stream(), self.memberIds().stream().map(MemberIdentity::nodeOf))
+                .forEach(node -> reports.put(node, monitor.latest(node)));
+        long committed = reports.values().stream()
+                .filter(report -> !report.isForeignTo(self))
+                .mapToLong(NodeReport::appliedIndex)
+                .reduce(commitIndex, Math::max);
+        List<ClusterStatus.Member> members = new ArrayList<>();
+        reports.forEach((node, report) -> {
+            NodeAddress address = options.nodes().get(node);
+            boolean voter = self.memberIdOf(node).isPresent();
+            boolean foreign = report.isForeignTo(self);
+            long lag = committed - (foreign ? -1 : report.appliedIndex());
+            members.add(new ClusterStatus.Member(
+                    node,
+                    address == null ? "" : address.host() + ":" + address.port(),
+                    voter,
+                    foreign ? NodeState.FAILED : report.state(),
+                    voter || report.state() == NodeState.CATCHING_UP ? lag : 0,
+                    report.usableBytes(),
+                    report.version()));
+        });
+        return members;
+    }
+}

@@ -1,0 +1,185 @@
+package io.sluicemq.cluster;
+
+import io.sluicemq.api.admin.ClusterStatus.NodeState;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.cluster.net.PeerPayload;
+import io.sluicemq.cluster.raft.RaftMember;
+import io.sluicemq.cluster.storage.MemberIdentity;
+import io.sluicemq.store.replica.ConsensusLog;
+import io.sluicemq.store.replica.Epoch;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Keeps an epoch open while this node leads, and hands leadership over. */
+final class LeadershipController {
+    private static final Logger LOG = LoggerFactory.getLogger(LeadershipController.class);
+    /** Ratis commits nothing that the leader has not synced, so a leader with a stalled disk must step down. */
+    private static final Duration MAX_COMMIT_WAIT = Duration.ofSeconds(5);
+
+    private static final long EPOCH_BACK_OFF_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    /** Leaves space for the consensus log and for journal files that are not fully allocated. */
+    private static final long RESERVED_BYTES = 256 << 20;
+
+    private final LocalMember local;
+    private final PeerMonitor monitor;
+    private final ClusterListener listener;
+    private final Duration electionTimeout;
+    private final Runnable wakeUp;
+    private final AtomicInteger transfers = new AtomicInteger();
+    private final AtomicLong elections = new AtomicLong();
+    private volatile @Nullable Epoch epoch;
+
+    // Confined to the thread that calls evaluate.
+    private @Nullable CompletableFuture<Epoch> beginning;
+    private long beginNanos = System.nanoTime() - EPOCH_BACK_OFF_NANOS;
+    private @Nullable String leader;
+    private long leaderTerm;
+
+    LeadershipController(
+            LocalMember local,
+            PeerMonitor monitor,
+            ClusterListener listener,
+            Duration electionTimeout,
+            Runnable wakeUp) {
+        this.local = local;
+        this.monitor = monitor;
+        this.listener = listener;
+        this.electionTimeout = electionTimeout;
+        this.wakeUp = wakeUp;
+    }
+
+    /** Runs on one thread, after each event and periodically: Ratis does not report the loss of a leader. */
+    void evaluate() {
+        RaftMember raft = local.raft();
+        announce(raft == null ? null : raft.leader(), raft == null ? 0 : raft.term());
+        if (beginning != null && beginning.isDone()) {
+            Epoch begun = beginning.isCompletedExceptionally() ? null : beginning.join();
+            beginning = null;
+            epoch = begun;
+            if (begun != null) {
+                listener.onPromoted(begun);
+            }
+        }
+        if (raft == null || !raft.isReadyLeader() || transfers.get() > 0) {
+            return;
+        }
+        long sinceBegin = System.nanoTime() - beginNanos;
+        Duration wait = Duration.ofNanos(beginning != null ? sinceBegin : commitWaitNanos());
+        if (wait.compareTo(MAX_COMMIT_WAIT) > 0 && wait.compareTo(electionTimeout) > 0) {
+            if (raft.membership().memberIds().size() > 1) {
+                stepDown("a change was not committed within " + wait.toSeconds() + " s");
+            }
+        } else if (beginning == null && liveEpoch() == null && sinceBegin >= EPOCH_BACK_OFF_NANOS) {
+            beginNanos = System.nanoTime();
+            beginning = raft.replica().beginEpoch(new LeaderLog(raft));
+            beginning.thenRun(wakeUp);
+        }
+    }
+
+    private void announce(@Nullable String current, long term) {
+        if (current != null && (term != leaderTerm || !current.equals(leader))) {
+            elections.addAndGet(term == leaderTerm ? 0 : 1);
+            leaderTerm = term;
+            LogEvent.CLUSTER_LEADER_ELECTED.log(LOG, "Node {} is the leader in term {}", current, term);
+        } else if (current == null && leader != null) {
+            LogEvent.CLUSTER_LEADER_LOST.log(LOG, "No leader is known; the last leader was node {}", leader);
+        }
+        if (!Objects.equals(current, leader)) {
+            leader = current;
+            listener.onLeaderChanged(current);
+        }
+    }
+
+    private @Nullable Epoch liveEpoch() {
+        Epoch current = epoch;
+        return current == null || current.ended().isDone() ? null : current;
+    }
+
+    long commitWaitNanos() {
+        Epoch current = liveEpoch();
+        return current == null ? 0 : current.commitWaitNanos();
+    }
+
+    long elections() {
+        return elections.get();
+    }
+
+    /** Returns the ID of the most up-to-date reachable follower. */
+    Optional<String> successor(RaftMember raft) {
+        String self = local.report().memberId();
+        return raft.membership().memberIds().stream()
+                .filter(id -> !id.equals(self) && monitor.latest(MemberIdentity.nodeOf(id)).votesAs(id))
+                .max(Comparator.comparingLong(raft::syncedIndex));
+    }
+
+    /** Ends the epoch and gives up leadership, if this node has it. */
+    void stepDown(String reason) {
+        RaftMember raft = local.raft();
+        if (raft == null || !raft.isReadyLeader()) {
+            return;
+        }
+        try {
+            transfer(raft, successor(raft).orElse(null), reason);
+        } catch (IOException e) {
+            LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, "Transferring leadership failed: {}", PeerPayload.describe(e));
+        }
+    }
+
+    /** Ends the epoch first, because Ratis rejects entries during a transfer. After a failure a new epoch begins. */
+    void transfer(RaftMember raft, @Nullable String memberId, String reason) throws IOException {
+        LogEvent.CLUSTER_STEPPING_DOWN.log(LOG, "Giving up leadership: {}", reason);
+        transfers.incrementAndGet();
+        try {
+            raft.replica().endEpoch(reason);
+            raft.transferLeadership(memberId, electionTimeout.plusSeconds(2));
+        } finally {
+            transfers.decrementAndGet();
+        }
+    }
+
+    /** Stops beginning epochs and steps down. */
+    void close() {
+        transfers.incrementAndGet();
+        // Nodes often stop together, and a transfer to a stopped node would wait for its timeout.
+        if (local.report().state() == NodeState.LEADER) {
+            monitor.peers().stream()
+                    .filter(node -> monitor.latest(node).state() != NodeState.UNREACHABLE)
+                    .forEach(monitor::query);
+        }
+        stepDown("this node is shutting down");
+    }
+
+    private final class LeaderLog implements ConsensusLog {
+        private final RaftMember raft;
+
+        LeaderLog(RaftMember raft) {
+            this.raft = raft;
+        }
+
+        @Override
+        public void propose(byte[] entry, Consumer<Throwable> onFailure) {
+            raft.propose(entry, onFailure);
+        }
+
+        @Override
+        public long usableBytes() {
+            long least = local.report().usableBytes();
+            for (String id : raft.membership().memberIds()) {
+                NodeReport member = monitor.latest(MemberIdentity.nodeOf(id));
+                least = member.votesAs(id) ? Math.min(least, member.usableBytes()) : least;
+            }
+            return Math.max(0, least - RESERVED_BYTES);
+        }
+    }
+}

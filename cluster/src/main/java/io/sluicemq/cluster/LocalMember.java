@@ -1,0 +1,456 @@
+package io.sluicemq.cluster;
+
+import io.sluicemq.api.admin.ClusterStatus.NodeState;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.cluster.net.PeerNetwork;
+import io.sluicemq.cluster.net.PeerPayload;
+import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.raft.RaftEvents;
+import io.sluicemq.cluster.raft.RaftMember;
+import io.sluicemq.cluster.storage.CorruptMemberException;
+import io.sluicemq.cluster.storage.MemberFiles;
+import io.sluicemq.cluster.storage.MemberIdentity;
+import io.sluicemq.cluster.storage.RaftDirectory;
+import io.sluicemq.cluster.storage.StoredMembership;
+import io.sluicemq.store.replica.CorruptReplicaException;
+import io.sluicemq.store.replica.LogPosition;
+import io.sluicemq.store.replica.Replica;
+import io.sluicemq.store.replica.ReplicaListener;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The life cycle of this node's replica and Ratis server. Ratis runs only on verified files, so a node in any other
+ * state cannot vote. Transitions are synchronized and may take minutes; readers use the volatile fields.
+ */
+final class LocalMember implements RaftEvents, ReplicaListener {
+    private static final Logger LOG = LoggerFactory.getLogger(LocalMember.class);
+    private static final Duration ABANDONED_JOIN = Duration.ofSeconds(5);
+
+    private enum Phase {
+        STARTING,
+        UNJOINED,
+        /** Copying files from another member. */
+        COPYING,
+        JOIN_INTERRUPTED,
+        RUNNING,
+        REMOVED,
+        CORRUPT,
+        STOPPED
+    }
+
+    private final Supplier<ClusterOptions> options;
+    private final MemberFiles files;
+    private final PeerNetwork network;
+    private final ClusterListener listener;
+    private final Runnable roleChanged;
+    private final AtomicBoolean markerAdvanced = new AtomicBoolean();
+    private final LogRateLimiter catchUpLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+
+    private volatile Phase phase = Phase.STARTING;
+    private volatile @Nullable MemberIdentity identity;
+    private volatile @Nullable Replica replica;
+    private volatile @Nullable RaftMember raft;
+    /** The membership when Ratis last stopped. */
+    private volatile @Nullable StoredMembership lastMembership;
+
+    private volatile @Nullable IOException failure;
+    private volatile @Nullable String snapshotSource;
+    private volatile long usableBytes;
+    private volatile boolean hasJournal;
+
+    LocalMember(Supplier<ClusterOptions> options, PeerNetwork network, ClusterListener listener, Runnable roleChanged) {
+        this.options = options;
+        this.files = new MemberFiles(options.get().data());
+        this.network = network;
+        this.listener = listener;
+        this.roleChanged = roleChanged;
+    }
+
+    /** Returns the Ratis server, or null unless this node is a working member. */
+    @Nullable
+    RaftMember raft() {
+        return failure == null ? raft : null;
+    }
+
+    @Nullable
+    Replica replica() {
+        return replica;
+    }
+
+    synchronized void start() throws IOException {
+        usableBytes = files.data().toFile().getUsableSpace();
+        hasJournal = files.hasJournal();
+        try {
+            MemberIdentity stored = files.hasClusterState() ? files.readIdentity() : null;
+            if (stored == null || stored.stage() == MemberIdentity.Stage.FOUNDING) {
+                files.deleteClusterState();
+                phase = Phase.UNJOINED;
+                LogEvent.CLUSTER_NOT_A_MEMBER.log(LOG, "This node is {}", report().problem());
+                return;
+            }
+            if (!stored.node().equals(options.get().node())) {
+                throw new IOException("data directory " + files.data() + " belongs to node " + stored.node()
+                        + ", but cluster.node is " + options.get().node());
+            }
+            identity = stored;
+            if (stored.stage() == MemberIdentity.Stage.JOINING) {
+                phase = Phase.JOIN_INTERRUPTED;
+            } else {
+                run(stored);
+            }
+        } catch (CorruptMemberException | CorruptReplicaException e) {
+            fail(e);
+        }
+    }
+
+    private Replica openReplica() throws IOException {
+        Replica open = replica;
+        if (open == null) {
+            open = files.openReplica(this);
+            replica = open;
+        }
+        return open;
+    }
+
+    private void run(MemberIdentity member) throws IOException {
+        Duration timeout = options.get().electionTimeout();
+        var server = new RaftMember(member, directory(member), openReplica(), network, timeout, this);
+        server.start();
+        snapshotSource = null;
+        raft = server;
+        phase = Phase.RUNNING;
+        listener.onDocumentsChanged();
+        roleChanged.run();
+    }
+
+    private RaftDirectory directory(MemberIdentity member) {
+        return new RaftDirectory(files, member.clusterId());
+    }
+
+    /**
+     * Makes this node the only member of a new cluster.
+     *
+     * @param checkPeers runs when the peers can already see the new cluster ID, so that of two concurrent attempts at
+     *     least one sees the other
+     */
+    synchronized void found(Runnable checkPeers) throws IOException {
+        if (phase != Phase.UNJOINED) {
+            throw new IllegalStateException("this node already belongs to cluster " + report().clusterId());
+        }
+        var founder = MemberIdentity.create(UUID.randomUUID(), options.get().node(), MemberIdentity.Stage.FOUNDING);
+        identity = founder;
+        try {
+            checkPeers.run();
+            Map<String, byte[]> documents = listener.initialDocuments();
+            files.writeIdentity(founder);
+            files.createReplica(documents);
+            directory(founder).format(StoredMembership.ofFounder(founder.memberId()));
+        } catch (IOException | RuntimeException e) {
+            identity = null;
+            files.deleteClusterState();
+            throw e;
+        }
+        becomeMember(founder);
+    }
+
+    private void becomeMember(MemberIdentity pending) throws IOException {
+        try {
+            files.writeIdentity(pending.asMember());
+            identity = pending.asMember();
+            run(pending.asMember());
+        } catch (IOException e) {
+            fail(e);
+            throw e;
+        }
+    }
+
+    /** Copies the data of the leader, whose membership does not include this node, and returns a new member ID. */
+    synchronized String join(NodeReport leader) throws IOException {
+        NodeReport self = report();
+        boolean member = self.memberIds().contains(self.memberId()) && !isRemovedAccordingTo(leader);
+        if (phase == Phase.STOPPED || (!self.joinable() && (member || !self.clusterId().equals(leader.clusterId())))) {
+            throw new IOException("its data directory is not empty");
+        }
+        boolean corrupt = phase == Phase.CORRUPT;
+        var joiner = MemberIdentity.create(
+                UUID.fromString(leader.clusterId()), options.get().node(), MemberIdentity.Stage.JOINING);
+        stopRaft(Phase.COPYING);
+        try {
+            if (corrupt) {
+                // Until now the files stayed in place, in case they were the last copy.
+                Path target = files.setAside(files.journal(), files.cluster());
+                LogEvent.CLUSTER_FILES_SET_ASIDE.log(LOG, "Moved the corrupt files to {}", target);
+                failure = null;
+            }
+            files.writeIdentity(joiner);
+            identity = joiner;
+            lastMembership = null;
+            if (!files.hasMarker()) {
+                files.createReplica(Map.of());
+            }
+        } catch (IOException e) {
+            fail(e);
+            throw e;
+        }
+        try (RemoteSnapshot snapshot = openSnapshot(MemberIdentity.nodeOf(leader.memberId()), joiner)) {
+            openReplica().install(snapshot);
+            directory(joiner).format(snapshot.membership());
+        } catch (IOException | RuntimeException e) {
+            phase = Phase.JOIN_INTERRUPTED;
+            if (replica == null && e instanceof CorruptReplicaException unreadable) {
+                fail(unreadable);
+            }
+            throw e;
+        }
+        becomeMember(joiner);
+        return joiner.memberId();
+    }
+
+    private RemoteSnapshot openSnapshot(String source, MemberIdentity member) throws IOException {
+        LongSupplier rate = () -> options.get().catchUpBytesPerSecond();
+        var snapshot = new RemoteSnapshot(network, source, member.clusterId(), rate);
+        LogEvent.CLUSTER_CATCHING_UP.log(LOG, "Copying data from node {}", source);
+        return snapshot;
+    }
+
+    /** Ratis is stopped meanwhile, so it needs no way to switch snapshots other than an ordinary start. */
+    private void catchUp(String source, MemberIdentity member) throws IOException {
+        snapshotSource = null;
+        try (RemoteSnapshot snapshot = openSnapshot(source, member)) {
+            stopRaft(Phase.COPYING);
+            // The membership goes first, because the snapshot replaces the entries that changed it.
+            if (snapshot.membership().index() > report().membershipIndex()) {
+                directory(member).writeMembership(snapshot.membership());
+            }
+            openReplica().install(snapshot);
+        } catch (IOException e) {
+            if (catchUpLog.tryAcquire(System.nanoTime()) > 0) {
+                LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, "Copying from node {} failed: {}", source, e.toString());
+            }
+        }
+        if (raft == null && failure == null) {
+            run(member);
+        }
+    }
+
+    /** Acts on failures, removal and the need for a snapshot, and purges the log. Called periodically. */
+    synchronized void maintain(PeerMonitor monitor) {
+        usableBytes = files.data().toFile().getUsableSpace();
+        RaftMember server = raft;
+        MemberIdentity member = identity;
+        String source = snapshotSource;
+        IOException reported = failure;
+        if (reported != null && phase != Phase.CORRUPT && phase != Phase.STOPPED) {
+            fail(reported);
+        }
+        if (reported != null || server == null || member == null) {
+            return;
+        }
+        try {
+            if (monitor.peers().stream().map(monitor::latest).anyMatch(this::isRemovedAccordingTo)) {
+                stop(Phase.REMOVED);
+                LogEvent.CLUSTER_NOT_A_MEMBER.log(LOG, "This node was {}", report().problem());
+            } else if (!server.isHealthy()) {
+                LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, "Replication stopped; verifying the log and restarting");
+                stopRaft(Phase.STARTING);
+                run(member);
+            } else if (source != null) {
+                catchUp(source, member);
+            } else {
+                server.syncHighWaterMark();
+                if (markerAdvanced.getAndSet(false)) {
+                    purge(server, member, monitor);
+                }
+            }
+        } catch (IOException e) {
+            fail(e);
+        }
+    }
+
+    /** Member IDs are never reused, so absence from a later committed membership is final. */
+    private boolean isRemovedAccordingTo(NodeReport peer) {
+        NodeReport self = report();
+        return peer.clusterId().equals(self.clusterId())
+                && peer.membershipIndex() > self.membershipIndex()
+                && self.memberIds().contains(self.memberId())
+                && !peer.memberIds().contains(self.memberId());
+    }
+
+    private void purge(RaftMember server, MemberIdentity member, PeerMonitor monitor) throws IOException {
+        NodeReport self = report();
+        long needed = Long.MAX_VALUE;
+        for (String node : monitor.peers()) {
+            NodeReport peer = monitor.latest(node);
+            if (self.memberIdOf(node).isPresent() || peer.state() == NodeState.CATCHING_UP) {
+                needed = Math.min(needed, peer.appliedIndex());
+            }
+        }
+        long marker = server.replica().marker().index();
+        long index = directory(member).purgeableIndex(marker, needed, options.get().catchUpLogBytes());
+        if (index >= 0) {
+            server.purge(index);
+        }
+    }
+
+    private void fail(IOException cause) {
+        failure = cause;
+        if (cause instanceof CorruptMemberException || cause instanceof CorruptReplicaException) {
+            LogEvent.CLUSTER_MEMBER_CORRUPT.log(
+                    LOG, "This node's data is corrupt; it does not vote until it is rebuilt: {}", cause.getMessage());
+            stop(Phase.CORRUPT);
+        } else {
+            stop(Phase.STOPPED);
+            listener.onFatal("cluster storage failed: " + cause);
+        }
+    }
+
+    private void stopRaft(Phase next) {
+        RaftMember server = raft;
+        phase = next;
+        if (server == null) {
+            return;
+        }
+        lastMembership = server.membership();
+        raft = null;
+        server.replica().endEpoch("replication stopped on this node");
+        roleChanged.run();
+        try {
+            server.close();
+            if (failure == null) {
+                // The marker must not move while Ratis starts again.
+                server.replica().flush();
+            }
+        } catch (IOException e) {
+            LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, "Stopping replication failed", e);
+            onFailure(e);
+        }
+        lastMembership = server.membership();
+    }
+
+    private void stop(Phase next) {
+        stopRaft(next);
+        Replica open = replica;
+        replica = null;
+        if (open != null) {
+            open.close();
+        }
+    }
+
+    synchronized void close() {
+        stop(Phase.STOPPED);
+    }
+
+    /** Serves the consensus port. */
+    byte[] handle(PeerRequest type, byte[] payload) throws IOException {
+        RaftMember server = raft();
+        if (server != null) {
+            return server.handle(type, payload);
+        }
+        if (type == PeerRequest.CATCH_UP && phase == Phase.COPYING) {
+            return PeerPayload.encode(out -> out.writeLong(-1));
+        }
+        throw new IOException(report().problem());
+    }
+
+    /** Describes this node without blocking. */
+    NodeReport report() {
+        RaftMember server = raft();
+        Phase now = phase;
+        MemberIdentity member = identity;
+        Replica open = replica;
+        StoredMembership membership = server != null ? server.membership() : lastMembership;
+        if (server != null && !server.isVoter() && server.sinceLastAppend().compareTo(joinTimeout()) > 0) {
+            now = Phase.JOIN_INTERRUPTED;
+        }
+        NodeState state =
+                switch (now) {
+                    case UNJOINED, JOIN_INTERRUPTED, REMOVED -> NodeState.UNJOINED;
+                    case STARTING, COPYING -> NodeState.CATCHING_UP;
+                    case CORRUPT, STOPPED -> NodeState.FAILED;
+                    case RUNNING -> role(server);
+                };
+        return new NodeReport(
+                state,
+                problem(now, state),
+                member == null ? "" : member.clusterId().toString(),
+                member == null ? "" : member.memberId(),
+                now == Phase.CORRUPT || (now == Phase.UNJOINED && !hasJournal),
+                now == Phase.CORRUPT || now == Phase.JOIN_INTERRUPTED,
+                open == null ? -1 : open.applied().index(),
+                membership == null || now == Phase.REMOVED ? -1 : membership.index(),
+                membership == null || now == Phase.REMOVED ? List.of() : membership.memberIds(),
+                usableBytes,
+                options.get().version());
+    }
+
+    private Duration joinTimeout() {
+        return ABANDONED_JOIN.plus(options.get().electionTimeout());
+    }
+
+    private NodeState role(@Nullable RaftMember server) {
+        if (server == null || !server.isVoter()) {
+            return failure == null ? NodeState.CATCHING_UP : NodeState.FAILED;
+        }
+        String leader = server.leader();
+        if (leader == null) {
+            return NodeState.NO_QUORUM;
+        }
+        return leader.equals(options.get().node()) ? NodeState.LEADER : NodeState.FOLLOWER;
+    }
+
+    private String problem(Phase now, NodeState state) {
+        IOException cause = failure;
+        if (cause != null) {
+            return (now == Phase.CORRUPT ? "corrupt and waiting to be rebuilt: " : "failed: ") + cause.getMessage();
+        }
+        return switch (now) {
+            case UNJOINED -> "not a cluster member; run 'sluicemq cluster init' once, or 'add' or 'replace' it";
+            case JOIN_INTERRUPTED -> "waiting for a leader to complete its join";
+            case REMOVED -> "removed from the cluster";
+            case STARTING -> "verifying its files";
+            case CORRUPT, STOPPED -> "stopped";
+            case COPYING, RUNNING -> state == NodeState.CATCHING_UP ? "catching up with the leader" : "";
+        };
+    }
+
+    @Override
+    public void onRoleChanged() {
+        roleChanged.run();
+    }
+
+    @Override
+    public void onSnapshotNeeded(String leader) {
+        snapshotSource = leader;
+    }
+
+    @Override
+    public void onMarker(LogPosition position) {
+        markerAdvanced.set(true);
+    }
+
+    @Override
+    public void onDocumentsChanged() {
+        listener.onDocumentsChanged();
+    }
+
+    @Override
+    public void onFailure(IOException cause) {
+        // Later failures are consequences of the first.
+        if (failure == null || cause instanceof CorruptReplicaException) {
+            failure = cause;
+        }
+    }
+}

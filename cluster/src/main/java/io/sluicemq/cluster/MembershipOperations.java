@@ -1,0 +1,354 @@
+package io.sluicemq.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sluicemq.api.admin.ClusterStatus.NodeState;
+import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.cluster.net.PeerNetwork;
+import io.sluicemq.cluster.net.PeerPayload;
+import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.raft.RaftMember;
+import io.sluicemq.cluster.storage.MemberIdentity;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Changes the membership and the leader, one operation at a time. A follower forwards operations to the leader. */
+final class MembershipOperations {
+    private static final Logger LOG = LoggerFactory.getLogger(MembershipOperations.class);
+    private static final Duration CHECK_INTERVAL = Duration.ofMillis(25);
+    private static final long REBUILD_BACK_OFF_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    enum Operation {
+        ADD,
+        REMOVE,
+        REPLACE,
+        TRANSFER
+    }
+
+    private enum Outcome {
+        DONE,
+        UNKNOWN_NODE,
+        REJECTED,
+        UNAVAILABLE
+    }
+
+    private final String self;
+    private final Duration electionWait;
+    private final LocalMember local;
+    private final PeerNetwork network;
+    private final PeerMonitor monitor;
+    private final LeadershipController leadership;
+    private final ReentrantLock lock = new ReentrantLock();
+    private long nextRebuildNanos = System.nanoTime();
+
+    MembershipOperations(
+            ClusterOptions options,
+            LocalMember local,
+            PeerNetwork network,
+            PeerMonitor monitor,
+            LeadershipController leadership) {
+        this.self = options.node();
+        this.electionWait = options.electionTimeout().multipliedBy(2).plusSeconds(3);
+        this.local = local;
+        this.network = network;
+        this.monitor = monitor;
+        this.leadership = leadership;
+    }
+
+    void init() {
+        List<String> joiners = new ArrayList<>();
+        try {
+            local.found(() -> monitor.peers().stream().filter(this::awaitsJoining).forEach(joiners::add));
+        } catch (IOException e) {
+            throw new IllegalStateException("cannot create the cluster: " + PeerPayload.describe(e), e);
+        }
+        LogEvent.CLUSTER_MEMBERSHIP_CHANGED.log(LOG, "Created cluster {}", local.report().clusterId());
+        await(this::knowsLeader, electionWait.multipliedBy(6), "the new cluster has not elected a leader");
+        joiners.forEach(node -> execute(Operation.ADD, node));
+    }
+
+    private boolean awaitsJoining(String node) {
+        NodeReport peer = monitor.query(node);
+        if (!peer.clusterId().isEmpty()) {
+            throw new IllegalStateException("node " + node + " already belongs to cluster " + peer.clusterId()
+                    + "; run 'sluicemq cluster add " + self + "' or 'replace " + self + "' there");
+        }
+        if (peer.state() != NodeState.UNREACHABLE && !(peer.state() == NodeState.UNJOINED && peer.joinable())) {
+            throw new IllegalStateException(
+                    "node " + node + " has data; run 'sluicemq cluster init' there, or empty its data directory");
+        }
+        return peer.joinable();
+    }
+
+    /** Runs the operation on the leader. The node is empty for a transfer to any follower. */
+    void execute(Operation operation, String node) {
+        if (local.raft() != null) {
+            await(this::knowsLeader, electionWait, "the cluster has no leader");
+        }
+        String leader = leader();
+        try {
+            if (leader.equals(self)) {
+                executeAsLeader(operation, node);
+            } else {
+                forward(leader, operation, node);
+            }
+        } catch (IOException e) {
+            throw new ClusterUnavailableException(
+                    "the outcome is unknown; check 'sluicemq cluster status': " + PeerPayload.describe(e), e);
+        }
+    }
+
+    private boolean knowsLeader() {
+        RaftMember raft = local.raft();
+        String leader = raft == null ? null : raft.leader();
+        return raft != null && leader != null && (!leader.equals(self) || raft.isReadyLeader());
+    }
+
+    /** A node that is not a member finds the leader from the reports, so it can request its own addition. */
+    private String leader() {
+        RaftMember raft = local.raft();
+        return Optional.ofNullable(raft == null ? null : raft.leader())
+                .or(() -> monitor.peers().stream()
+                        .filter(node -> monitor.query(node).state() == NodeState.LEADER)
+                        .filter(node -> !monitor.latest(node).isForeignTo(local.report()))
+                        .findFirst())
+                .orElseThrow(() -> new ClusterUnavailableException("the cluster has no leader", null));
+    }
+
+    private void forward(String leader, Operation operation, String node) throws IOException {
+        DataInputStream in = PeerPayload.decode(network.call(leader, PeerRequest.ADMIN, PeerPayload.encode(out -> {
+            out.writeUTF(operation.name());
+            out.writeUTF(node);
+        })));
+        switch (Outcome.valueOf(in.readUTF())) {
+            case DONE -> {}
+            case UNKNOWN_NODE -> throw new IllegalArgumentException(in.readUTF());
+            case REJECTED -> throw new IllegalStateException(in.readUTF());
+            case UNAVAILABLE -> throw new ClusterUnavailableException(in.readUTF(), null);
+        }
+    }
+
+    /** Serves a forwarded operation. */
+    byte[] handle(byte[] request) throws IOException {
+        DataInputStream in = PeerPayload.decode(request);
+        try {
+            execute(Operation.valueOf(in.readUTF()), in.readUTF());
+            return response(Outcome.DONE, "");
+        } catch (IllegalArgumentException e) {
+            return response(Outcome.UNKNOWN_NODE, PeerPayload.describe(e));
+        } catch (IllegalStateException e) {
+            return response(Outcome.REJECTED, PeerPayload.describe(e));
+        } catch (ClusterUnavailableException e) {
+            return response(Outcome.UNAVAILABLE, PeerPayload.describe(e));
+        }
+    }
+
+    private static byte[] response(Outcome outcome, String message) throws IOException {
+        return PeerPayload.encode(out -> {
+            out.writeUTF(outcome.name());
+            out.writeUTF(message);
+        });
+    }
+
+    private void executeAsLeader(Operation operation, String node) throws IOException {
+        if (operation != Operation.TRANSFER || !node.isEmpty()) {
+            checkKnown(node);
+        }
+        await(lock::tryLock, electionWait, "another membership change is in progress");
+        try {
+            RaftMember raft = local.raft();
+            if (raft == null || !raft.isReadyLeader()) {
+                throw new ClusterUnavailableException("node " + self + " is no longer the leader", null);
+            }
+            switch (operation) {
+                case ADD -> add(raft, node);
+                case REMOVE -> remove(raft, node);
+                case REPLACE -> replace(raft, node);
+                case TRANSFER -> transfer(raft, node);
+            }
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    private void checkKnown(String node) {
+        if (!node.equals(self) && !monitor.peers().contains(node) && local.report().memberIdOf(node).isEmpty()) {
+            throw new IllegalArgumentException("node " + node + " is not in cluster.nodes on node " + self);
+        }
+    }
+
+    private String memberId(String node) {
+        return local.report()
+                .memberIdOf(node)
+                .orElseThrow(() -> new IllegalStateException("node " + node + " is not a member"));
+    }
+
+    private void add(RaftMember raft, String node) throws IOException {
+        NodeReport leader = local.report();
+        if (leader.memberIdOf(node).isPresent()) {
+            throw new IllegalStateException("node " + node
+                    + " is already a member; if it has lost its data, run 'sluicemq cluster replace " + node + "'");
+        }
+        checkJoinable(node, monitor.query(node));
+        String id = new String(network.call(node, PeerRequest.JOIN, leader.encode()), UTF_8);
+        change(raft, leader.memberIds(), Stream.concat(leader.memberIds().stream(), Stream.of(id)).toList());
+        LogEvent.CLUSTER_MEMBERSHIP_CHANGED.log(LOG, "Added node {} as member {}", node, id);
+        long index = raft.membership().index();
+        await(
+                () -> monitor.query(node).votesAs(id) && monitor.latest(node).membershipIndex() >= index,
+                electionWait.multipliedBy(6),
+                "node " + node + " was added but does not vote yet");
+    }
+
+    private void checkJoinable(String node, NodeReport peer) {
+        if (peer.state() == NodeState.UNREACHABLE) {
+            throw new IllegalStateException("node " + node + " is unreachable: " + peer.problem());
+        }
+        if (!peer.joinable() && !peer.clusterId().equals(local.report().clusterId())) {
+            String owner = peer.clusterId().isEmpty() ? "a single broker" : "cluster " + peer.clusterId();
+            throw new IllegalStateException(
+                    "node " + node + " has the data of " + owner + "; restart it with an empty data directory");
+        }
+    }
+
+    private void remove(RaftMember raft, String node) throws IOException {
+        String id = memberId(node);
+        List<String> members = raft.membership().memberIds();
+        List<String> remaining = members.stream().filter(other -> !other.equals(id)).toList();
+        Optional<String> objection = missingMajority(remaining, node);
+        if (objection.isPresent()) {
+            throw new IllegalStateException("cannot remove node " + node + ": " + objection.get());
+        }
+        if (node.equals(self)) {
+            transfer(raft, "");
+            execute(Operation.REMOVE, node);
+        } else {
+            change(raft, members, remaining);
+            LogEvent.CLUSTER_MEMBERSHIP_CHANGED.log(LOG, "Removed node {}, member {}", node, id);
+        }
+    }
+
+    /** Ratis replies at the commit, but the next operation needs the change to be applied. */
+    private void change(RaftMember raft, List<String> from, List<String> to) throws IOException {
+        raft.changeMembers(from, to);
+        long index = raft.commitIndex();
+        await(() -> raft.replica().applied().index() >= index, electionWait, "the change is not applied yet");
+    }
+
+    private void replace(RaftMember raft, String node) throws IOException {
+        NodeReport peer = monitor.query(node);
+        checkJoinable(node, peer);
+        Optional<String> id = local.report().memberIdOf(node);
+        if (id.isPresent()) {
+            if (peer.votesAs(id.get())) {
+                throw new IllegalStateException("node " + node + " is a working member and has not lost its data");
+            }
+            remove(raft, node);
+        }
+        add(raft, node);
+    }
+
+    private void transfer(RaftMember raft, String node) throws IOException {
+        if (node.equals(self)) {
+            return;
+        }
+        String id = node.isEmpty()
+                ? leadership.successor(raft).orElseThrow(() -> new IllegalStateException("no follower is available"))
+                : memberId(node);
+        String target = MemberIdentity.nodeOf(id);
+        NodeReport peer = monitor.query(target);
+        if (!peer.votesAs(id)) {
+            throw new IllegalStateException("node " + ClusterStatusView.describe(target, peer, local.report()));
+        }
+        leadership.transfer(raft, id, "an operator requested a transfer to node " + target);
+    }
+
+    Optional<String> stopObjection(String node) {
+        checkKnown(node);
+        // This node may have lost its data, or may not know the latest membership.
+        NodeReport own = local.report();
+        NodeReport newest = Stream.concat(Stream.of(own), monitor.peers().stream().map(monitor::latest))
+                .filter(report -> !report.isForeignTo(own))
+                .max(Comparator.comparingLong(NodeReport::membershipIndex))
+                .orElseThrow();
+        return newest.memberIdOf(node).flatMap(id -> missingMajority(newest.memberIds(), node));
+    }
+
+    /** Returns why the members have no working majority without the node, or empty if they have one. */
+    private Optional<String> missingMajority(List<String> members, String without) {
+        int working = 0;
+        var problems = new StringBuilder();
+        for (String id : members) {
+            String node = MemberIdentity.nodeOf(id);
+            if (!node.equals(without)) {
+                NodeReport peer = monitor.query(node);
+                if (peer.votesAs(id) && peer.state() != NodeState.NO_QUORUM) {
+                    working++;
+                } else {
+                    problems.append("; ").append(ClusterStatusView.describe(node, peer, local.report()));
+                }
+            }
+        }
+        int majority = members.size() / 2 + 1;
+        return working >= majority
+                ? Optional.empty()
+                : Optional.of("a majority needs " + majority + " of " + members.size() + " members, but without node "
+                        + without + " only " + working + " would be available" + problems);
+    }
+
+    /** On the leader, replaces the nodes that ask for it. Called periodically. */
+    void rebuildMembers() {
+        RaftMember raft = local.raft();
+        if (raft == null || !raft.isReadyLeader() || System.nanoTime() - nextRebuildNanos < 0) {
+            return;
+        }
+        for (String node : monitor.peers()) {
+            if (needsRebuild(node, monitor.latest(node)) && lock.tryLock()) {
+                try {
+                    if (needsRebuild(node, monitor.query(node))) {
+                        replace(raft, node);
+                    }
+                } catch (IOException | IllegalStateException | ClusterUnavailableException e) {
+                    nextRebuildNanos = System.nanoTime() + REBUILD_BACK_OFF_NANOS;
+                    LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, "Rebuilding node {} failed: {}", node, e.getMessage());
+                } finally {
+                    lock.unlock();
+                }
+            }
+        }
+    }
+
+    private boolean needsRebuild(String node, NodeReport peer) {
+        NodeReport leader = local.report();
+        // A node whose identity file is corrupt does not know its cluster.
+        return peer.needsRebuild()
+                && (peer.clusterId().isEmpty() ? leader.memberIdOf(node).isPresent() : !peer.isForeignTo(leader));
+    }
+
+    private static void await(BooleanSupplier condition, Duration timeout, String problem) {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        try {
+            while (!condition.getAsBoolean()) {
+                if (System.nanoTime() - deadline > 0) {
+                    throw new ClusterUnavailableException(problem, null);
+                }
+                Thread.sleep(CHECK_INTERVAL);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new ClusterUnavailableException(problem, e);
+        }
+    }
+}

@@ -1,0 +1,87 @@
+package io.sluicemq.cluster;
+
+import io.sluicemq.api.admin.ClusterStatus.NodeState;
+import io.sluicemq.cluster.net.PeerPayload;
+import io.sluicemq.cluster.storage.MemberIdentity;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * What a node tells its peers about itself. Absent text is empty and absent numbers are -1.
+ *
+ * @param problem why the node is not a working member
+ * @param joinable whether the node has no data that a join would destroy
+ * @param needsRebuild whether the node is corrupt or its join was interrupted, so the leader should replace it
+ * @param memberIds the last membership that the node has applied, which is the entry at {@code membershipIndex}
+ */
+record NodeReport(
+        NodeState state,
+        String problem,
+        String clusterId,
+        String memberId,
+        boolean joinable,
+        boolean needsRebuild,
+        long appliedIndex,
+        long membershipIndex,
+        List<String> memberIds,
+        long usableBytes,
+        String version) {
+
+    /** Stands in for a missing report; {@code applied} is the last index that the node is known to have applied. */
+    static NodeReport unreachable(String problem, long applied) {
+        return new NodeReport(NodeState.UNREACHABLE, problem, "", "", false, false, applied, -1, List.of(), -1, "");
+    }
+
+    /** Returns whether the node is the given member and can vote. */
+    boolean votesAs(String member) {
+        return memberId.equals(member)
+                && (state == NodeState.LEADER || state == NodeState.FOLLOWER || state == NodeState.NO_QUORUM);
+    }
+
+    boolean isForeignTo(NodeReport other) {
+        return !clusterId.isEmpty() && !other.clusterId.isEmpty() && !clusterId.equals(other.clusterId);
+    }
+
+    Optional<String> memberIdOf(String node) {
+        return memberIds.stream().filter(id -> MemberIdentity.nodeOf(id).equals(node)).findFirst();
+    }
+
+    byte[] encode() throws IOException {
+        return PeerPayload.encode(out -> {
+            out.writeUTF(state.name());
+            out.writeUTF(problem);
+            out.writeUTF(clusterId);
+            out.writeUTF(memberId);
+            out.writeBoolean(joinable);
+            out.writeBoolean(needsRebuild);
+            out.writeLong(appliedIndex);
+            out.writeLong(membershipIndex);
+            out.writeUTF(String.join("\n", memberIds));
+            out.writeLong(usableBytes);
+            out.writeUTF(version);
+        });
+    }
+
+    /** Ignores trailing bytes, so that a later version can add fields. */
+    static NodeReport decode(byte[] payload) throws IOException {
+        DataInputStream in = PeerPayload.decode(payload);
+        try {
+            return new NodeReport(
+                    NodeState.valueOf(in.readUTF()),
+                    in.readUTF(),
+                    in.readUTF(),
+                    in.readUTF(),
+                    in.readBoolean(),
+                    in.readBoolean(),
+                    in.readLong(),
+                    in.readLong(),
+                    in.readUTF().lines().toList(),
+                    in.readLong(),
+                    in.readUTF());
+        } catch (IllegalArgumentException e) {
+            throw new IOException("unknown node state", e);
+        }
+    }
+}

@@ -1,0 +1,245 @@
+package io.sluicemq.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sluicemq.api.admin.ClusterStatus;
+import io.sluicemq.api.admin.ClusterStatus.NodeState;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.cluster.ClusterOptions.MutualTls;
+import io.sluicemq.cluster.ClusterOptions.NodeAddress;
+import io.sluicemq.cluster.net.PeerConnection;
+import io.sluicemq.cluster.net.PeerNetwork;
+import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.store.replica.Replica;
+import java.io.IOException;
+import java.net.ProtocolException;
+import java.net.SocketTimeoutException;
+import java.security.GeneralSecurityException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManager;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** A cluster node that replicates through an embedded Apache Ratis server. */
+public final class RatisCluster implements Cluster {
+    private static final Logger LOG = LoggerFactory.getLogger(RatisCluster.class);
+    private static final long TICK_MILLIS = 100;
+
+    private final ClusterListener listener;
+    private final PeerNetwork network;
+    private final LocalMember local;
+    private final PeerMonitor monitor;
+    private final LeadershipController leadership;
+    private final MembershipOperations operations;
+    /** Does no disk I/O, so that it can react to a stalled disk. */
+    private final ScheduledExecutorService control = executor("cluster-control-", 1);
+
+    private final ScheduledExecutorService maintenance = executor("cluster-maintenance-", 2);
+    private final AtomicBoolean closed = new AtomicBoolean();
+    private volatile ClusterOptions options;
+
+    private RatisCluster(ClusterOptions initial, ClusterListener listener) {
+        this.options = initial;
+        this.listener = listener;
+        this.network = new PeerNetwork(initial.node(), initial.electionTimeout().plusSeconds(2));
+        this.local = new LocalMember(() -> options, network, listener, this::wakeUp);
+        this.monitor = new PeerMonitor(initial.node(), network, local::report);
+        this.leadership = new LeadershipController(local, monitor, listener, initial.electionTimeout(), this::wakeUp);
+        this.operations = new MembershipOperations(initial, local, network, monitor, leadership);
+    }
+
+    /**
+     * Verifies the data directory and starts the node, without waiting for a leader. A node with corrupt files starts
+     * but does not vote. The listener may be called before this method returns.
+     *
+     * @throws IOException if a port is in use, or the directory is unreadable, too new or belongs to another node
+     */
+    public static Cluster start(ClusterOptions options, ClusterListener listener) throws IOException {
+        var cluster = new RatisCluster(options, listener);
+        try {
+            cluster.open();
+            return cluster;
+        } catch (IOException | RuntimeException e) {
+            cluster.close();
+            throw e;
+        }
+    }
+
+    private void open() throws IOException {
+        NodeAddress own = Objects.requireNonNull(options.nodes().get(options.node()), "this node's address");
+        reload(options);
+        network.listen(options.bindHost(), own.port(), () -> local::handle);
+        network.listen(options.bindHost(), own.transferPort(), () -> new RemoteSnapshot.Sender(local, this::handle));
+        local.start();
+        repeat(control, leadership::evaluate);
+        repeat(maintenance, () -> local.maintain(monitor));
+        repeat(maintenance, operations::rebuildMembers);
+    }
+
+    private static ScheduledExecutorService executor(String name, int threads) {
+        // Events that arrive after shutdown are discarded.
+        return new ScheduledThreadPoolExecutor(
+                threads, Thread.ofPlatform().daemon().name(name, 0).factory(), new ThreadPoolExecutor.DiscardPolicy());
+    }
+
+    private void repeat(ScheduledExecutorService executor, Runnable task) {
+        executor.scheduleWithFixedDelay(() -> runGuarded(task), 0, TICK_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    private void wakeUp() {
+        control.execute(() -> runGuarded(leadership::evaluate));
+    }
+
+    private void runGuarded(Runnable task) {
+        try {
+            if (!closed.get()) {
+                task.run();
+            }
+        } catch (RuntimeException | Error e) {
+            if (!closed.get()) {
+                LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, "A cluster task failed unexpectedly", e);
+                listener.onFatal("a cluster task failed: " + e);
+            }
+        }
+    }
+
+    private byte[] handle(PeerRequest type, byte[] payload) throws IOException {
+        return switch (type) {
+            case STATUS -> local.report().encode();
+            case JOIN -> local.join(NodeReport.decode(payload)).getBytes(UTF_8);
+            case ADMIN -> operations.handle(payload);
+            case APPLICATION -> {
+                if (local.report().state() != NodeState.LEADER) {
+                    throw new IOException("node " + options.node() + " is no longer the leader");
+                }
+                yield listener.onRequest(payload);
+            }
+            default -> throw new ProtocolException(type + " is not served on the transfer port");
+        };
+    }
+
+    @Override
+    public byte[] callLeader(byte[] request, Duration timeout) throws IOException {
+        ClusterStatus status = status();
+        String leader = status.leader();
+        if (leader == null) {
+            throw new IOException(status.reason());
+        }
+        if (leader.equals(options.node())) {
+            return listener.onRequest(request);
+        }
+        long deadline = System.nanoTime() + timeout.toNanos();
+        try (PeerConnection connection = network.connect(leader, PeerRequest.APPLICATION)) {
+            return connection.call(PeerRequest.APPLICATION, request.length, out -> out.write(request), () -> {
+                if (System.nanoTime() - deadline > 0) {
+                    throw new SocketTimeoutException("the leader did not respond in " + timeout.toMillis() + " ms");
+                }
+            });
+        }
+    }
+
+    @Override
+    public ClusterStatus status() {
+        return new ClusterStatusView(local, monitor, leadership).status(options);
+    }
+
+    @Override
+    public Map<String, byte[]> documents() {
+        Replica replica = local.replica();
+        return replica == null ? Map.of() : replica.documents();
+    }
+
+    @Override
+    public void init() {
+        operations.init();
+    }
+
+    @Override
+    public void add(String node) {
+        operations.execute(MembershipOperations.Operation.ADD, node);
+    }
+
+    @Override
+    public void remove(String node) {
+        operations.execute(MembershipOperations.Operation.REMOVE, node);
+    }
+
+    @Override
+    public void replace(String node) {
+        operations.execute(MembershipOperations.Operation.REPLACE, node);
+    }
+
+    @Override
+    public void transfer(@Nullable String node) {
+        operations.execute(MembershipOperations.Operation.TRANSFER, node == null ? "" : node);
+    }
+
+    @Override
+    public Optional<String> stopObjection(String node) {
+        return operations.stopObjection(node);
+    }
+
+    @Override
+    public void stepDown(String reason) {
+        leadership.stepDown(reason);
+    }
+
+    @Override
+    public void verify(String journalFile) {
+        Replica replica = local.replica();
+        if (replica != null) {
+            replica.verify(journalFile);
+        }
+    }
+
+    @Override
+    public synchronized void reload(ClusterOptions changed) {
+        Map<String, PeerNetwork.Route> routes = new HashMap<>();
+        changed.nodes()
+                .forEach((node, address) -> routes.put(
+                        node, new PeerNetwork.Route(address.host(), address.port(), address.transferPort())));
+        MutualTls tls = changed.tls();
+        network.configure(routes, tls == null ? null : context(tls));
+        options = changed;
+        monitor.watch(closed.get() ? Set.of() : routes.keySet());
+    }
+
+    private static SSLContext context(MutualTls tls) {
+        try {
+            SSLContext context = SSLContext.getInstance("TLSv1.3");
+            context.init(new KeyManager[] {tls.keys()}, new TrustManager[] {tls.trust()}, null);
+            return context;
+        } catch (GeneralSecurityException e) {
+            throw new IllegalArgumentException("invalid cluster TLS settings: " + e.getMessage(), e);
+        }
+    }
+
+    @Override
+    public void close() {
+        if (closed.getAndSet(true)) {
+            return;
+        }
+        // The tasks are not interrupted, since that would close the replica's files. Closing the network ends them.
+        control.shutdown();
+        maintenance.shutdown();
+        try (network;
+                monitor) {
+            leadership.close();
+        } finally {
+            local.close();
+        }
+    }
+}

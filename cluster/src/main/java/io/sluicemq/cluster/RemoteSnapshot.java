@@ -1,0 +1,144 @@
+package io.sluicemq.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sluicemq.cluster.net.PeerConnection;
+import io.sluicemq.cluster.net.PeerHandler;
+import io.sluicemq.cluster.net.PeerNetwork;
+import io.sluicemq.cluster.net.PeerPayload;
+import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.raft.RaftMember;
+import io.sluicemq.cluster.storage.StoredMembership;
+import io.sluicemq.store.replica.SnapshotSource;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.net.ProtocolException;
+import java.nio.ByteBuffer;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** Reads another member's snapshot at a limited rate. That member pins the files until the connection closes. */
+final class RemoteSnapshot implements SnapshotSource {
+    private static final int MAX_READ_BYTES = 1 << 20;
+
+    private final PeerConnection connection;
+    private final LongSupplier bytesPerSecond;
+    private final StoredMembership membership;
+    private final byte[] marker;
+    private long nextReadNanos = System.nanoTime();
+
+    RemoteSnapshot(PeerNetwork network, String node, UUID clusterId, LongSupplier bytesPerSecond) throws IOException {
+        this.connection = network.connect(node, PeerRequest.OPEN_SNAPSHOT);
+        this.bytesPerSecond = bytesPerSecond;
+        byte[] request = clusterId.toString().getBytes(UTF_8);
+        DataInputStream in = PeerPayload.decode(connection.call(PeerRequest.OPEN_SNAPSHOT, request));
+        this.membership = StoredMembership.decode(in.readNBytes(in.readInt()));
+        this.marker = in.readAllBytes();
+    }
+
+    /** Returns the membership at the marker. */
+    StoredMembership membership() {
+        return membership;
+    }
+
+    @Override
+    public byte[] marker() {
+        return marker;
+    }
+
+    @Override
+    public byte[] read(long fileId, long offset, int length) throws IOException {
+        ByteBuffer result = ByteBuffer.allocate(length);
+        while (result.hasRemaining()) {
+            long rate = bytesPerSecond.getAsLong();
+            // At a low rate, small reads keep the connection from becoming idle.
+            int count = rate == 0 ? result.remaining() : Math.clamp(rate / 10, 1, result.remaining());
+            throttle(rate == 0 ? 0 : TimeUnit.SECONDS.toNanos(count) / rate);
+            result.put(connection.call(PeerRequest.READ_SNAPSHOT, PeerPayload.encode(out -> {
+                out.writeLong(fileId);
+                out.writeLong(offset + result.position());
+                out.writeInt(count);
+            })));
+        }
+        return result.array();
+    }
+
+    private void throttle(long costNanos) throws InterruptedIOException {
+        try {
+            TimeUnit.NANOSECONDS.sleep(nextReadNanos - System.nanoTime());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException();
+        }
+        nextReadNanos = System.nanoTime() + costNanos;
+    }
+
+    @Override
+    public void close() {
+        connection.close();
+    }
+
+    /** Serves the snapshot requests of one connection and passes other requests on. */
+    static final class Sender implements PeerHandler {
+        private final LocalMember local;
+        private final PeerHandler next;
+        private @Nullable SnapshotSource snapshot;
+
+        Sender(LocalMember local, PeerHandler next) {
+            this.local = local;
+            this.next = next;
+        }
+
+        @Override
+        public byte[] handle(PeerRequest type, byte[] payload) throws IOException {
+            return switch (type) {
+                case OPEN_SNAPSHOT -> open(new String(payload, UTF_8));
+                case READ_SNAPSHOT -> {
+                    DataInputStream in = PeerPayload.decode(payload);
+                    yield read(in.readLong(), in.readLong(), in.readInt());
+                }
+                default -> next.handle(type, payload);
+            };
+        }
+
+        private byte[] open(String clusterId) throws IOException {
+            RaftMember raft = local.raft();
+            if (raft == null || !local.report().clusterId().equals(clusterId)) {
+                throw new IOException("the source is not a running member of cluster " + clusterId);
+            }
+            StoredMembership before;
+            SnapshotSource opened;
+            do {
+                close();
+                before = raft.membership();
+                opened = raft.replica().openSnapshot();
+                snapshot = opened;
+            } while (!before.equals(raft.membership()));
+            byte[] members = before.encode();
+            byte[] encodedMarker = opened.marker();
+            return PeerPayload.encode(out -> {
+                out.writeInt(members.length);
+                out.write(members);
+                out.write(encodedMarker);
+            });
+        }
+
+        private byte[] read(long fileId, long offset, int length) throws IOException {
+            if (snapshot == null || length < 0 || length > MAX_READ_BYTES) {
+                throw new ProtocolException("invalid snapshot read");
+            }
+            return snapshot.read(fileId, offset, length);
+        }
+
+        @Override
+        public void close() throws IOException {
+            if (snapshot != null) {
+                snapshot.close();
+                snapshot = null;
+            }
+        }
+    }
+}

@@ -1,0 +1,246 @@
+package io.sluicemq.cluster.net;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.InetSocketAddress;
+import java.net.ProtocolException;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.concurrent.atomic.AtomicInteger;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocket;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A connection between two nodes with at most one request in flight. Only {@link #close} is thread-safe.
+ *
+ * <p>The caller first sends a protocol header and the name of the node that it expects. A frame is a type byte, a
+ * 32-bit length and the payload. A server sends keep-alive frames while it handles a request, so one short timeout
+ * detects a dead peer however long the request takes.
+ */
+public final class PeerConnection implements AutoCloseable {
+    static final int TICK_MILLIS = 100;
+
+    private static final Logger LOG = LoggerFactory.getLogger(PeerConnection.class);
+    /** "SMQ" and the protocol version. */
+    private static final int PROTOCOL_HEADER = 0x534d5101;
+
+    private static final int MAX_FRAME_BYTES = 64 << 20;
+    private static final int MAX_PREALLOCATED_BYTES = 5 << 20;
+    /** Extends the timeout of a large frame by one tick for this many bytes. */
+    private static final int BYTES_PER_TICK = 100_000;
+
+    private static final int IDLE_TICKS = 60_000 / TICK_MILLIS;
+    private static final int NO_TIMEOUT = Integer.MAX_VALUE;
+    private static final int SUCCESS = 0x80;
+    private static final int FAILURE = 0x81;
+    private static final int KEEP_ALIVE = 0x82;
+    private static final PeerRequest[] TYPES = PeerRequest.values();
+
+    private final Socket socket;
+    private final int timeoutTicks;
+    /** Counts ticks instead of time, so that a pause of this process does not expire its connections. */
+    private final AtomicInteger remainingTicks;
+
+    private DataInputStream in = new DataInputStream(InputStream.nullInputStream());
+    private DataOutputStream out = new DataOutputStream(OutputStream.nullOutputStream());
+    private boolean handling;
+
+    PeerConnection(Socket socket, Duration timeout) {
+        this.socket = socket;
+        this.timeoutTicks = (int) (timeout.toMillis() / TICK_MILLIS);
+        this.remainingTicks = new AtomicInteger(timeoutTicks);
+    }
+
+    /** Observes the keep-alive frames of a request. An exception abandons the request. */
+    public interface Progress {
+        void onKeepAlive() throws IOException;
+    }
+
+    void connect(String node, String host, int port, @Nullable SSLContext tls) throws IOException {
+        try {
+            socket.connect(new InetSocketAddress(host, port));
+            if (tls == null) {
+                openStreams(socket);
+            } else {
+                var secure = (SSLSocket) tls.getSocketFactory().createSocket(socket, host, port, true);
+                SSLParameters parameters = secure.getSSLParameters();
+                parameters.setEndpointIdentificationAlgorithm("HTTPS");
+                secure.setSSLParameters(parameters);
+                openStreams(secure);
+            }
+            out.writeInt(PROTOCOL_HEADER);
+            out.writeUTF(node);
+        } catch (IOException e) {
+            throw abort(e);
+        }
+    }
+
+    private void openStreams(Socket source) throws IOException {
+        socket.setTcpNoDelay(true);
+        in = new DataInputStream(new BufferedInputStream(source.getInputStream(), 16 << 10));
+        out = new DataOutputStream(new BufferedOutputStream(source.getOutputStream(), 64 << 10));
+    }
+
+    /** Sends a request and returns its response. Any failure closes the connection. */
+    public byte[] call(PeerRequest type, byte[] payload) throws IOException {
+        return call(type, payload.length, stream -> stream.write(payload), () -> {});
+    }
+
+    /** Like {@link #call(PeerRequest, byte[])}, for a payload that writes exactly {@code length} bytes. */
+    public byte[] call(PeerRequest type, int length, PeerPayload.Writer payload, Progress progress) throws IOException {
+        try {
+            writeFrame(type.ordinal(), length, payload);
+            int response;
+            while ((response = in.readUnsignedByte()) == KEEP_ALIVE) {
+                readPayload();
+                progress.onKeepAlive();
+            }
+            if (response == FAILURE) {
+                throw new IOException(new String(readPayload(), UTF_8));
+            }
+            if (response != SUCCESS) {
+                throw new ProtocolException("the peer is not a cluster port with the same TLS settings");
+            }
+            byte[] result = readPayload();
+            remainingTicks.set(NO_TIMEOUT);
+            return result;
+        } catch (IOException e) {
+            throw abort(e);
+        }
+    }
+
+    private IOException abort(IOException cause) {
+        close();
+        if (remainingTicks.get() < 0) {
+            return new SocketTimeoutException("no response within " + timeoutTicks * TICK_MILLIS + " ms");
+        }
+        return cause instanceof EOFException ? new EOFException("connection closed by the peer") : cause;
+    }
+
+    /** Handles requests until the connection ends. */
+    void serve(String node, @Nullable SSLContext tls, PeerHandler handler) throws IOException {
+        if (tls == null) {
+            openStreams(socket);
+        } else {
+            var secure = (SSLSocket) tls.getSocketFactory().createSocket(socket, null, true);
+            secure.setNeedClientAuth(true);
+            openStreams(secure);
+        }
+        if (in.readInt() != PROTOCOL_HEADER) {
+            throw new ProtocolException("unsupported protocol header");
+        }
+        String expected = in.readUTF();
+        for (int type; (type = in.read()) >= 0; remainingTicks.set(IDLE_TICKS)) {
+            byte[] request = readPayload();
+            if (!expected.equals(node)) {
+                respond(FAILURE, ("the address belongs to node " + node).getBytes(UTF_8));
+            } else if (type >= TYPES.length) {
+                respond(FAILURE, ("unsupported request type " + type).getBytes(UTF_8));
+            } else {
+                handle(handler, TYPES[type], request);
+            }
+        }
+    }
+
+    private void handle(PeerHandler handler, PeerRequest type, byte[] request) throws IOException {
+        remainingTicks.set(NO_TIMEOUT);
+        setHandling(true);
+        int outcome = SUCCESS;
+        byte[] response;
+        try {
+            response = handler.handle(type, request);
+            checkLength(response.length);
+        } catch (IOException | RuntimeException e) {
+            LOG.debug("Request {} failed", type, e);
+            outcome = FAILURE;
+            response = PeerPayload.describe(e).getBytes(UTF_8);
+        } finally {
+            setHandling(false);
+        }
+        respond(outcome, response);
+    }
+
+    private synchronized void setHandling(boolean handling) {
+        this.handling = handling;
+    }
+
+    private void respond(int outcome, byte[] response) throws IOException {
+        writeFrame(outcome, response.length, stream -> stream.write(response));
+    }
+
+    private void writeFrame(int type, int length, PeerPayload.Writer payload) throws IOException {
+        checkLength(length);
+        remainingTicks.set(timeoutTicks + length / BYTES_PER_TICK);
+        out.writeByte(type);
+        out.writeInt(length);
+        payload.writeTo(out);
+        out.flush();
+    }
+
+    private byte[] readPayload() throws IOException {
+        int length = in.readInt();
+        checkLength(length);
+        remainingTicks.set(timeoutTicks + length / BYTES_PER_TICK);
+        byte[] payload = new byte[Math.min(length, MAX_PREALLOCATED_BYTES)];
+        in.readFully(payload);
+        while (payload.length < length) {
+            int received = payload.length;
+            payload = Arrays.copyOf(payload, Math.min(length, 2 * received));
+            in.readFully(payload, received, payload.length - received);
+        }
+        return payload;
+    }
+
+    private static void checkLength(int length) throws ProtocolException {
+        if (length < 0 || length > MAX_FRAME_BYTES) {
+            throw new ProtocolException("frame length " + length + " is not between 0 and " + MAX_FRAME_BYTES);
+        }
+    }
+
+    /** Enforces the timeout. Unlike a socket timeout, it also covers writes. */
+    void tick() {
+        if (remainingTicks.decrementAndGet() < 0) {
+            close();
+        }
+    }
+
+    synchronized void keepAlive() {
+        try {
+            if (handling) {
+                respond(KEEP_ALIVE, new byte[0]);
+                remainingTicks.set(NO_TIMEOUT);
+            }
+        } catch (IOException e) {
+            LOG.debug("Sending a keep-alive failed", e);
+            close();
+        }
+    }
+
+    public boolean isClosed() {
+        return socket.isClosed();
+    }
+
+    /** Closes the TCP socket without a TLS close notification, which could block. */
+    @Override
+    public void close() {
+        try {
+            socket.close();
+        } catch (IOException e) {
+            LOG.debug("Closing a peer connection failed", e);
+        }
+    }
+}

@@ -1,0 +1,170 @@
+package io.sluicemq.cluster.net;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.channels.SocketChannel;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** One node's listeners and connections. Peers are addressed by name, so no address is stored. Thread-safe. */
+public final class PeerNetwork implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(PeerNetwork.class);
+    private static final int MAX_CONNECTIONS_PER_PORT = 256;
+
+    private final String node;
+    private final Duration timeout;
+    private final List<ServerSocket> listeners = new CopyOnWriteArrayList<>();
+    private final List<Thread> acceptors = new CopyOnWriteArrayList<>();
+    /** Maps each connection to the node that was dialled, or to the empty string if it was accepted. */
+    private final Map<PeerConnection, String> connections = new ConcurrentHashMap<>();
+    /** Has two threads, so that a timeout can end a blocked keep-alive. */
+    private final ScheduledExecutorService timer = Executors.newScheduledThreadPool(
+            2, Thread.ofPlatform().daemon().name("cluster-timer-", 0).factory());
+
+    private volatile Map<String, Route> routes = Map.of();
+    private volatile @Nullable SSLContext tls;
+
+    /** The address of a node. */
+    public record Route(String host, int consensusPort, int transferPort) {}
+
+    /** Creates a network whose requests fail if the peer is silent for the timeout. */
+    public PeerNetwork(String node, Duration timeout) {
+        this.node = node;
+        this.timeout = timeout;
+        everyTick(PeerConnection::tick);
+        everyTick(PeerConnection::keepAlive);
+    }
+
+    private void everyTick(Consumer<PeerConnection> action) {
+        Runnable task = () -> {
+            connections.keySet().removeIf(PeerConnection::isClosed);
+            connections.keySet().forEach(action);
+        };
+        timer.scheduleWithFixedDelay(task, 0, PeerConnection.TICK_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    /** Sets the addresses and certificates for new connections, and closes connections to changed addresses. */
+    public void configure(Map<String, Route> newRoutes, @Nullable SSLContext newTls) {
+        Map<String, Route> old = routes;
+        routes = Map.copyOf(newRoutes);
+        tls = newTls;
+        connections.forEach((connection, peer) -> {
+            if (!Objects.equals(old.get(peer), newRoutes.get(peer))) {
+                connection.close();
+            }
+        });
+    }
+
+    /** Binds a port. Each connection gets a thread and a handler. */
+    public void listen(String host, int port, Supplier<PeerHandler> handlers) throws IOException {
+        var listener = new ServerSocket();
+        listeners.add(listener);
+        try {
+            listener.bind(new InetSocketAddress(host, port), MAX_CONNECTIONS_PER_PORT);
+        } catch (IOException e) {
+            throw new IOException("cannot listen on cluster port " + host + ":" + port + ": " + e.getMessage(), e);
+        }
+        acceptors.add(Thread.ofPlatform().daemon().name("cluster-acceptor").start(() -> accept(listener, handlers)));
+    }
+
+    private void accept(ServerSocket listener, Supplier<PeerHandler> handlers) {
+        var permits = new Semaphore(MAX_CONNECTIONS_PER_PORT);
+        try {
+            while (!listener.isClosed()) {
+                permits.acquire();
+                try {
+                    PeerConnection connection = register(listener.accept(), "");
+                    Thread.ofPlatform().daemon().name("cluster-peer").start(() -> serve(connection, handlers, permits));
+                } catch (IOException e) {
+                    permits.release();
+                    LOG.debug("Accepting a peer connection failed", e);
+                    // The process may be out of file descriptors.
+                    Thread.sleep(PeerConnection.TICK_MILLIS);
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void serve(PeerConnection connection, Supplier<PeerHandler> handlers, Semaphore permits) {
+        try (connection;
+                PeerHandler handler = handlers.get()) {
+            connection.serve(node, tls, handler);
+        } catch (IOException e) {
+            // The calling node reports the failure.
+            LOG.debug("Peer connection failed", e);
+        } finally {
+            permits.release();
+        }
+    }
+
+    /** Connects to the port of the peer that serves the given type of request. */
+    public PeerConnection connect(String peer, PeerRequest type) throws IOException {
+        Route route = routes.get(peer);
+        if (route == null) {
+            throw new IOException("node " + peer + " is not in cluster.nodes on node " + node);
+        }
+        int port =
+                switch (type) {
+                    case APPEND_ENTRIES, REQUEST_VOTE, START_ELECTION, CATCH_UP -> route.consensusPort();
+                    default -> route.transferPort();
+                };
+        // Ratis stops its threads by interrupting them, which only the socket of a channel notices.
+        PeerConnection connection = register(SocketChannel.open().socket(), peer);
+        connection.connect(peer, route.host(), port, tls);
+        return connection;
+    }
+
+    /** Sends one request on a new connection, at most once. */
+    public byte[] call(String peer, PeerRequest type, byte[] payload) throws IOException {
+        try (PeerConnection connection = connect(peer, type)) {
+            return connection.call(type, payload);
+        }
+    }
+
+    private PeerConnection register(Socket socket, String peer) {
+        var connection = new PeerConnection(socket, timeout);
+        connections.put(connection, peer);
+        if (timer.isShutdown()) {
+            connection.close();
+        }
+        return connection;
+    }
+
+    /** Releases the ports and fails all requests. */
+    @Override
+    public void close() {
+        timer.shutdown();
+        connections.keySet().forEach(PeerConnection::close);
+        try {
+            for (ServerSocket listener : listeners) {
+                listener.close();
+            }
+            for (Thread acceptor : acceptors) {
+                acceptor.interrupt();
+                acceptor.join();
+            }
+        } catch (IOException e) {
+            LOG.debug("Closing a cluster port failed", e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,17 @@
+package io.sluicemq.cluster.net;
+
+/** The requests between nodes. The ordinal is the wire code, so new constants go last. */
+public enum PeerRequest {
+    APPEND_ENTRIES,
+    REQUEST_VOTE,
+    START_ELECTION,
+    /** Tells a follower where the leader's log starts. */
+    CATCH_UP,
+    STATUS,
+    JOIN,
+    OPEN_SNAPSHOT,
+    READ_SNAPSHOT,
+    ADMIN,
+    /** An opaque request for the leader's server. */
+    APPLICATION
+}

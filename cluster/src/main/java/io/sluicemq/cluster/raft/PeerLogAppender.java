@@ -1,0 +1,156 @@
+package io.sluicemq.cluster.raft;
+
+import io.sluicemq.cluster.net.PeerConnection;
+import io.sluicemq.cluster.net.PeerNetwork;
+import io.sluicemq.cluster.net.PeerPayload;
+import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.storage.MemberIdentity;
+import java.io.IOException;
+import java.util.Comparator;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.rpc.CallId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.leader.FollowerInfo;
+import org.apache.ratis.server.leader.LeaderState;
+import org.apache.ratis.server.leader.LogAppenderBase;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.server.raftlog.RaftLogIOException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends the requests that Ratis builds for one follower and reports the replies to Ratis. One request is in flight;
+ * the entries that arrive meanwhile form the next one.
+ */
+final class PeerLogAppender extends LogAppenderBase {
+    private static final Logger LOGGER = LoggerFactory.getLogger(PeerLogAppender.class);
+    private static final long RETRY_MILLIS = 100;
+
+    private final PeerNetwork network;
+    private final Runnable onLogUnreadable;
+    /** Unlike the signal of the base class, a permit is not lost if it arrives just before the wait. */
+    private final Semaphore wakeUps = new Semaphore(0);
+
+    PeerLogAppender(
+            RaftServer.Division server,
+            LeaderState leader,
+            FollowerInfo follower,
+            PeerNetwork network,
+            Runnable onLogUnreadable) {
+        super(server, leader, follower);
+        this.network = network;
+        this.onLogUnreadable = onLogUnreadable;
+    }
+
+    @Override
+    public void run() throws InterruptedException {
+        String node = MemberIdentity.nodeOf(getFollowerId().toString());
+        while (isRunning()) {
+            wakeUps.drainPermits();
+            try (PeerConnection connection = network.connect(node, PeerRequest.APPEND_ENTRIES)) {
+                replicate(connection);
+            } catch (IOException | RuntimeException e) {
+                LOGGER.debug("Replication to {} failed", node, e);
+                if (e instanceof RaftLogIOException && isRunning()) {
+                    onReadFailure();
+                }
+                Thread.sleep(RETRY_MILLIS);
+            }
+        }
+    }
+
+    private void onReadFailure() {
+        // A read also fails if its segment has just been purged.
+        if (getFollower().getNextIndex() >= getRaftLog().getStartIndex()) {
+            onLogUnreadable.run();
+        }
+    }
+
+    private void replicate(PeerConnection connection) throws IOException, InterruptedException {
+        while (isRunning()) {
+            wakeUps.drainPermits();
+            TermIndex logStart = shouldNotifyToInstallSnapshot();
+            if (logStart != null) {
+                requestCatchUp(connection, logStart);
+            } else if (shouldSendAppendEntries()) {
+                append(connection);
+            } else {
+                wakeUps.tryAcquire(getHeartbeatWaitTimeMs(), TimeUnit.MILLISECONDS);
+            }
+        }
+    }
+
+    private void requestCatchUp(PeerConnection connection, TermIndex logStart)
+            throws IOException, InterruptedException {
+        byte[] request = newInstallSnapshotNotificationRequest(logStart).toByteArray();
+        long applied = PeerPayload.decode(connection.call(PeerRequest.CATCH_UP, request)).readLong();
+        if (getLeaderState().isFollowerBootstrapping(getFollower())) {
+            getFollower().updateLastRpcResponseTime();
+        }
+        if (applied < logStart.getIndex()) {
+            Thread.sleep(RETRY_MILLIS);
+            return;
+        }
+        // This is only a hint. Nothing counts as acknowledged until the follower accepts an append.
+        getFollower().setNextIndex(Math.min(applied + 1, getRaftLog().getNextIndex()));
+        getFollower().setAttemptedToInstallSnapshot();
+    }
+
+    private void append(PeerConnection connection) throws IOException {
+        AppendEntriesRequestProto request = newAppendEntriesRequest(CallId.getAndIncrement(), false);
+        if (request == null) {
+            return;
+        }
+        FollowerInfo follower = getFollower();
+        resetHeartbeatTrigger();
+        follower.updateLastRpcSendTime(request.getEntriesCount() == 0);
+        // Keep-alives count as responses, so a slow sync on the followers does not cause an election.
+        AppendEntriesReplyProto reply = AppendEntriesReplyProto.parseFrom(connection.call(
+                PeerRequest.APPEND_ENTRIES,
+                request.getSerializedSize(),
+                request::writeTo,
+                follower::updateLastRpcResponseTime));
+        follower.updateLastRpcResponseTime();
+        switch (reply.getResult()) {
+            case SUCCESS -> {
+                long match = lastIndex(request);
+                follower.updateNextIndex(match + 1);
+                if (follower.updateMatchIndex(match)) {
+                    getLeaderState().onFollowerSuccessAppendEntries(follower);
+                }
+            }
+            case INCONSISTENCY -> follower.setNextIndex(reply.getNextIndex());
+            default -> {
+                onFollowerTerm(reply.getTerm());
+                throw new IOException("the follower replied " + reply.getResult() + " in term " + reply.getTerm());
+            }
+        }
+    }
+
+    /** Returns the index up to which a follower that accepts the request has the leader's log (Raft §5.3). */
+    static long lastIndex(AppendEntriesRequestProto request) {
+        if (request.getEntriesCount() > 0) {
+            return request.getEntriesList().getLast().getIndex();
+        }
+        return request.hasPreviousLog() ? request.getPreviousLog().getIndex() : RaftLog.INVALID_LOG_INDEX;
+    }
+
+    @Override
+    public void notifyLogAppender() {
+        wakeUps.release();
+    }
+
+    @Override
+    public long getCallId() {
+        return CallId.get();
+    }
+
+    @Override
+    public Comparator<Long> getCallIdComparator() {
+        return CallId.getComparator();
+    }
+}
