@@ -51,7 +51,7 @@ import org.apache.qpid.protonj2.types.transport.Transfer;
  * A link on which the peer sends messages (part 2, §2.6). Publishes each delivery and reports its outcome.
  *
  * <p>On the anonymous relay, a message for a full address is settled once there is capacity. Invariant: from its first
- * transfer until settlement, an unsettled delivery is tracked by the session and its tag is in use.
+ * transfer until settlement, an unsettled delivery is tracked by the session.
  */
 @LoopOwned
 sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
@@ -65,7 +65,10 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
     private final Attach remoteAttach;
     private final boolean settlesSecond;
     private final ProducerLinkCredit credit;
-    /** Tags of unsettled deliveries, which must be unique (§2.6.12). */
+    /**
+     * The tags by which a later link can resume unsettled deliveries. §2.6.12 requires all tags to be unique, but
+     * protonj2-client 1.0.0 repeats them, so only inherited tags and those of a link with a claim are checked.
+     */
     private final Set<ByteBuffer> tags = new HashSet<>();
 
     private final IncomingResumeState resumeState = new IncomingResumeState(this);
@@ -79,6 +82,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
     private boolean echoDue;
     private LinkEndCause endCause;
     private long receivedMessages;
+    private int unsettledCount;
     /** The tag of the delivery being routed, which has no {@link IncomingDelivery} if it is pre-settled. */
     private ByteBuffer routingTag;
 
@@ -212,6 +216,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
     private void attach() {
         Attach response = attachResponse();
         tags.addAll(resumeState.addUnsettledMap(response, remoteAttach.getUnsettled(), settlesSecond));
+        unsettledCount = tags.size();
         attach(response
                 .setTarget(node.response())
                 .setMaxMessageSize(UnsignedLong.valueOf(
@@ -250,6 +255,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         if (received != null) {
             if (resumed.settled) {
                 tags.remove(resumed.tag);
+                unsettledCount--;
                 received.markSettled();
             } else {
                 received.resume(this, resumed.id);
@@ -293,7 +299,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
     }
 
     private boolean tooManyUnsettled() {
-        return tags.size() >= MAX_UNSETTLED_WINDOWS * connection().options().windowMessages();
+        return unsettledCount >= MAX_UNSETTLED_WINDOWS * connection().options().windowMessages();
     }
 
     @Override
@@ -410,7 +416,10 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             return null;
         }
         IncomingDelivery received = new IncomingDelivery(this, (int) first.getDeliveryId(), tag, settlesSecond(first));
-        tags.add(tag);
+        unsettledCount++;
+        if (hasClaim()) {
+            tags.add(tag);
+        }
         session().received().add(received.id(), received);
         return received;
     }
@@ -757,9 +766,10 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
     }
 
     void removeUnsettled(IncomingDelivery received) {
+        boolean tooMany = tooManyUnsettled();
+        unsettledCount -= received.isSettled() ? 0 : 1;
         received.markSettled();
         session().received().remove(received.id());
-        boolean tooMany = tooManyUnsettled();
         tags.remove(received.tag());
         if (tooMany) {
             replenishCredit();

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import java.nio.ByteBuffer;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -37,12 +38,16 @@ final class SuspendedProducerLinks {
     void suspend(String name, List<IncomingDelivery> unsettled) {
         drop(name);
         Map<ByteBuffer, IncomingDelivery> byTag = new LinkedHashMap<>();
-        int first = Math.max(0, unsettled.size() - MAX_DELIVERIES_PER_LINK);
-        for (IncomingDelivery each : unsettled.subList(0, first)) {
-            each.markSettled();
-        }
-        for (IncomingDelivery each : unsettled.subList(first, unsettled.size())) {
-            byTag.put(each.tag(), each);
+        Map<ByteBuffer, Integer> uses = new HashMap<>();
+        unsettled.forEach(each -> uses.merge(each.tag(), 1, Integer::sum));
+        int remaining = unsettled.size();
+        for (IncomingDelivery each : unsettled) {
+            // A repeated tag could report one delivery's outcome for another.
+            if (remaining-- > MAX_DELIVERIES_PER_LINK || uses.get(each.tag()) > 1) {
+                each.markSettled();
+            } else {
+                byTag.put(each.tag(), each);
+            }
         }
         links.put(name, byTag);
         count(byTag.size());

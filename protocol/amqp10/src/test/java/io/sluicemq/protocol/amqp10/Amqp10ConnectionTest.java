@@ -414,15 +414,16 @@ class Amqp10ConnectionTest {
         assertThat(peer.wire.ended()).isFalse();
     }
 
-    @Test
-    void shouldCloseOnIdleTimeout() {
+    @ParameterizedTest
+    @ValueSource(longs = {0, 1, 31, 59})
+    void shouldCloseOneIdleTimeoutAfterTheLastByte(long lastByteSeconds) {
         Amqp10TestPeer peer = opened(Amqp10TestPeer.open());
-        lab.loops.advance(59 * SECOND);
+        lab.loops.advance(lastByteSeconds * SECOND);
         peer.send(Amqp10TestFrames.empty());
         lab.loops.advance(59 * SECOND);
         lab.loops.runAll();
         peer.expectNothing();
-        lab.loops.advance(62 * SECOND);
+        lab.loops.advance(SECOND);
         lab.loops.runAll();
         peer.expectClose(AmqpError.RESOURCE_LIMIT_EXCEEDED);
         lab.loops.advance(10 * SECOND);

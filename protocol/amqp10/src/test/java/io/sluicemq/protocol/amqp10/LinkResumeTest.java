@@ -263,4 +263,23 @@ class LinkResumeTest {
         peer.send(1, second(Amqp10TestPeer.sender(0, "other", "q")).setUnsettled(unsettled(0, 0)));
         assertThat(peer.expect(1, Attach.class).getUnsettled()).hasSize(1);
     }
+
+    @Test
+    void shouldAcceptRepeatedTagsButNotResumeThem() {
+        peer.send(second(Amqp10TestPeer.sender(0, "s", "q")));
+        peer.expect(Attach.class);
+        peer.expect(Flow.class);
+        for (int id = 0; id < 3; id++) {
+            Transfer transfer = Amqp10TestPeer.transfer(0, id).setDeliveryTag(tag(id % 2).asByteArray());
+            peer.send(Amqp10TestFrames.frame(0, transfer, Amqp10TestPeer.message("m")));
+            Disposition outcome = peer.expect(Disposition.class);
+            assertThat(outcome.getFirst()).isEqualTo(id);
+            assertThat(outcome.getState()).isEqualTo(Accepted.getInstance());
+        }
+        assertThat(lab.counters().readyMessages()).isEqualTo(3);
+        peer.send(new Detach().setHandle(0));
+        assertThat(peer.expect(Detach.class).getError()).isNull();
+        peer.send(second(Amqp10TestPeer.sender(0, "s", "q")).setUnsettled(unsettled(0, 1)));
+        assertThat(unsettledMap(peer.expect(Attach.class))).containsOnlyKeys("tag 1");
+    }
 }

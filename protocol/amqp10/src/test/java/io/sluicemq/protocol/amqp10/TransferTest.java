@@ -18,6 +18,7 @@ import org.apache.qpid.protonj2.types.messaging.Properties;
 import org.apache.qpid.protonj2.types.messaging.Rejected;
 import org.apache.qpid.protonj2.types.messaging.Section;
 import org.apache.qpid.protonj2.types.messaging.Target;
+import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.Detach;
@@ -258,8 +259,9 @@ class TransferTest {
 
     /** C049. */
     @Test
-    void shouldDetachForDuplicateUnsettledTag() {
-        peer.send(Amqp10TestPeer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND));
+    void shouldDetachResumableLinkForDuplicateUnsettledTag() {
+        Attach attach = Amqp10TestPeer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND);
+        peer.send(attach.setTarget(new Target().setAddress("q").setExpiryPolicy(TerminusExpiryPolicy.NEVER)));
         peer.expect(Attach.class);
         peer.expect(Flow.class);
         byte[] first = Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0).setDeliveryTag(new byte[] {7}),
