@@ -1,0 +1,185 @@
+package io.sluicemq.protocol.common;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.Authenticator;
+import io.sluicemq.api.Broker;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.SaslExchange;
+import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.config.BrokerConfig;
+import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.protocol.common.address.AddressResolver;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.address.JmsSourceResolver;
+import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.protocol.common.address.SubscriptionIdentity;
+import io.sluicemq.protocol.common.connection.LoginSequence;
+import io.sluicemq.protocol.common.connection.ProtocolChannel;
+import io.sluicemq.protocol.common.connection.ProtocolConnection;
+import io.sluicemq.testkit.FakeTransportConnection;
+import io.sluicemq.testkit.ManualLoop;
+import io.sluicemq.testkit.ManualLoopGroup;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.slf4j.LoggerFactory;
+
+/** A protocol without frames, connected to a real broker on manually driven event loops. */
+final class MinimalConnection extends ProtocolConnection implements MessageFormat {
+
+    static final int MAX_MESSAGE_BYTES = 4 << 20;
+
+    final ManualLoop loop;
+    final FakeTransportConnection wire;
+    final LoginSequence login;
+
+    private MinimalConnection(FakeTransportConnection wire, ProtocolContext context) {
+        super(wire, context, LoggerFactory.getLogger(MinimalConnection.class));
+        this.wire = wire;
+        this.loop = wire.loop();
+        this.login = new LoginSequence(this, context.broker(), context.authenticator());
+    }
+
+    /** Starts a broker with two event loops, and connects on the given one. */
+    static MinimalConnection connect(int loopIndex) {
+        ManualLoopGroup loops = new ManualLoopGroup(2);
+        Broker broker = new BrokerEngine(new BrokerConfig(List.of("/"), 64 << 20), List.of(loops.get(0), loops.get(1)));
+        ProtocolSettings settings = new ProtocolSettings(
+                "1", Set.of("/"), 1, 4096, Duration.ZERO, Duration.ofSeconds(10), MAX_MESSAGE_BYTES, 1, 1, true, _ -> null);
+        ProtocolContext context = new ProtocolContext(broker, new SecretAuthenticator(), settings);
+        ManualLoop loop = loops.get(loopIndex);
+        MinimalConnection client = loop.call(() -> new MinimalConnection(new FakeTransportConnection(loop), context));
+        UserPrincipal user = client.result(callback -> client.login.withPassword("ann", "secret", callback));
+        Broker.SessionSpec spec = new Broker.SessionSpec("/", user, "test", "minimal", "", client);
+        BrokerSession session = client.result(done -> client.login.connect(spec, done::onSuccess, done::onFailure));
+        client.run(() -> client.open(session));
+        return client;
+    }
+
+    void run(Runnable action) {
+        loop.run(action);
+        loop.runAll();
+    }
+
+    <T> T result(Consumer<Callback<T>> request) {
+        List<T> results = new ArrayList<>();
+        run(() -> request.accept(Callback.of(results::add, error -> assertThat(error).isNull())));
+        assertThat(results).hasSize(1);
+        return results.getFirst();
+    }
+
+    <T> BrokerError failure(Consumer<Callback<T>> request) {
+        List<BrokerError> errors = new ArrayList<>();
+        run(() -> request.accept(Callback.of(_ -> {}, errors::add)));
+        assertThat(errors).hasSize(1);
+        return errors.getFirst();
+    }
+
+    AddressResolver addresses() {
+        return new AddressResolver(session(), true);
+    }
+
+    JmsSourceResolver.Source source(JmsDestination destination, SubscriptionIdentity subscription) {
+        var request = new JmsSourceResolver.Request(destination, subscription, false, null, null);
+        return result(callback -> new JmsSourceResolver(session(), addresses()).open(request, callback));
+    }
+
+    /** Publishes a body that starts with {@code number}. */
+    void publish(JmsDestination destination, int number, int bytes) {
+        PublishDestination to = result(callback -> addresses().resolve(destination, callback));
+        byte[] body = ByteBuffer.allocate(bytes).putInt(number).array();
+        Message message = new Message(
+                this, to.exchange(), to.keyOf(null), List.of(), new byte[0], body, false, 4, Message.NO_TTL, null);
+        run(() -> session().publish(message, null));
+    }
+
+    long ready(String queue) {
+        return this.<BrokerSession.QueueStatus>result(callback -> session().findQueue(queue, callback)).readyMessages();
+    }
+
+    @Override
+    protected int decode(ByteBuf in) {
+        return 0;
+    }
+
+    @Override
+    protected List<ProtocolChannel> channels() {
+        return List.of();
+    }
+
+    @Override
+    protected void sendHeartbeat() {
+        out().writeByte('h');
+    }
+
+    @Override
+    protected void closeForced(String reason) {
+        close();
+    }
+
+    @Override
+    protected void sendCloseResponse() {
+        out().writeByte('c');
+    }
+
+    @Override
+    public String name() {
+        return "minimal";
+    }
+
+    @Override
+    public Map<String, Object> headers(Message message) {
+        return Map.of();
+    }
+
+    @Override
+    public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
+        return List.of();
+    }
+
+    @Override
+    public String originalExpiration(Message message) {
+        return null;
+    }
+
+    /** Accepts every user whose password is {@code secret}. */
+    private static final class SecretAuthenticator implements Authenticator {
+
+        @Override
+        public List<String> mechanisms(Peer peer) {
+            return List.of("PLAIN");
+        }
+
+        @Override
+        public SaslExchange begin(String mechanism, Peer peer, Loop loop) {
+            return (response, callback) -> loop.execute(() -> {
+                String[] parts = new String(response, StandardCharsets.UTF_8).split("\0", -1);
+                if (mechanism.equals("PLAIN") && parts[2].equals("secret")) {
+                    callback.onSuccess(new SaslStep.Success(UserPrincipal.named(parts[1], UserAccess.ALL), null));
+                } else {
+                    callback.onFailure(new BrokerError.LoginRefused(mechanism));
+                }
+            });
+        }
+
+        @Override
+        public void renew(UserPrincipal user, byte[] secret, Peer peer, Loop loop, Callback<UserPrincipal> callback) {
+            throw new UnsupportedOperationException();
+        }
+    }
+}

@@ -1,0 +1,124 @@
+package io.sluicemq.protocol.common;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.netty.buffer.Unpooled;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Protocol;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.protocol.common.address.SubscriptionIdentity;
+import io.sluicemq.protocol.common.producer.BodyAssembler;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** The parts of the shared layer that AMQP 0-9-1 and 1.0 do not exercise. */
+class MinimalProtocolTest {
+
+    private final MinimalConnection client = MinimalConnection.connect(0);
+
+    @Test
+    void shouldDetectASignatureAtAnOffset() {
+        Protocol protocol = new SignatureProtocol("x", 2, List.of("ONE", "OTHER"), _ -> client);
+        Function<String, Protocol.Match> match =
+                text -> protocol.match(Unpooled.copiedBuffer(text, StandardCharsets.UTF_8));
+        assertThat(Stream.of(".", "..", "..O", "..OTHE").map(match)).containsOnly(Protocol.Match.NEED_MORE);
+        assertThat(Stream.of("..ONE", "..OTHER.").map(match)).containsOnly(Protocol.Match.YES);
+        assertThat(Stream.of("ONE", "..OTX").map(match)).containsOnly(Protocol.Match.NO);
+    }
+
+    @Test
+    void shouldRepeatALoginOnlyWithTheSameUsersPassword() {
+        assertThat(refusal("ann", "wrong")).isEqualTo("PLAIN");
+        assertThat(refusal(null, null)).isEqualTo("ANONYMOUS");
+        assertThat(refusal("bob", "secret")).contains("same user");
+        UserPrincipal user = client.result(callback -> client.login.withPassword("ann", "secret", callback));
+        assertThat(user.name()).isEqualTo("ann");
+        assertThat(client.wire.paused).isFalse();
+    }
+
+    private String refusal(String user, String password) {
+        BrokerError error = client.<UserPrincipal>failure(done -> client.login.withPassword(user, password, done));
+        return ClientError.of(error).description();
+    }
+
+    @Test
+    void shouldOmitOnlyOversizedClientProperties() {
+        client.report().setClientProperties(Map.of(
+                "product", "p", "capabilities", Map.of("basic.nack", true), "big", Collections.nCopies(3000, Map.of())));
+        assertThat(client.details().properties()).containsOnlyKeys("product", "capabilities");
+    }
+
+    @Test
+    void shouldRespondToACloseAfterTheLastCleanup() {
+        client.run(client::beginCleanup);
+        client.run(client::onPeerClose);
+        assertThat(client.hasSession()).isTrue();
+        client.run(client::endCleanup);
+        assertThat(client.wire.writtenBytes()).containsExactly('c');
+        assertThat(client.wire.closed).isTrue();
+    }
+
+    @Test
+    void shouldResumeADurableSubscription() {
+        JmsDestination topic = new JmsDestination("news", true, false);
+        SubscriptionIdentity identity = new SubscriptionIdentity("id", "s", true);
+        assertThat(client.source(topic, identity).exclusive()).isTrue();
+        client.publish(topic, 0, 4);
+        assertThat(client.ready(client.source(topic, identity).queue())).isOne();
+        assertThat(client.ready(client.source(topic, null).queue())).isZero();
+    }
+
+    @Test
+    void shouldFindTemporaryDestinationsByTheClientsAndTheBrokersName() {
+        for (boolean topic : List.of(false, true)) {
+            JmsDestination own = new JmsDestination("ID:host-1:1", topic, true);
+            assertThat(client.<PublishDestination>failure(callback -> client.addresses().resolve(own, callback)))
+                    .isInstanceOf(BrokerError.NotFound.class);
+            String name = client.result(callback -> client.addresses().createTemporary(own, callback));
+            String queue = client.source(own, null).queue();
+            client.publish(own, 0, 4);
+            client.publish(new JmsDestination(name, topic, true), 1, 4);
+            assertThat(client.ready(queue)).isEqualTo(2);
+        }
+    }
+
+    @Test
+    void shouldReserveMemoryForABodyOfUnknownLengthAndLimitIt() {
+        List<String> events = new ArrayList<>();
+        BodyAssembler body = new BodyAssembler(client, new BodyAssembler.Listener() {
+            @Override
+            public void onWaiting() {
+                events.add("waiting");
+            }
+
+            @Override
+            public void onWaitEnded() {
+                events.add("granted");
+            }
+
+            @Override
+            public void onFailed(String reason) {
+                events.add(reason);
+            }
+        });
+        byte[] sent = new byte[4_000_000];
+        new SplittableRandom(1).nextBytes(sent);
+        body.begin(BodyAssembler.UNKNOWN_LENGTH);
+        for (int part = 0; part < 9; part++) {
+            client.run(() -> body.append(Unpooled.wrappedBuffer(sent), body.receivedBytes(), 500_000));
+        }
+        assertThat(events).containsExactly("waiting", "granted", "message body exceeds 4194304 bytes");
+        assertThat(client.inbound().partialBytes()).isZero();
+        assertThat(Arrays.mismatch(body.take(), sent)).isEqualTo(-1);
+    }
+}
