@@ -16,6 +16,7 @@ import io.sluicemq.api.OutputHold;
 import io.sluicemq.api.Producer;
 import io.sluicemq.api.ProducerCredits;
 import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ConnectionView;
@@ -608,6 +609,9 @@ public final class ServerSession
             budget.chargeWork(lastRoute.filterCost(message));
             lastRoute = lastRoute.forMessage(message, spec.identity());
             size = lastRoute.size();
+        }
+        if (size > 1) {
+            budget.chargeFanOut(size);
         }
         if (size >= 0) {
             alarm.onPublish(lastRoute, message.durable());

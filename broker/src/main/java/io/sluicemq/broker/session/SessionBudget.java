@@ -24,10 +24,14 @@ final class SessionBudget implements ConnectionMemory {
     private static final long CONSUMER_BYTES = 512;
     private static final long SMALL_HOLDER_BYTES = 64 * 1024;
 
+    /** One enqueue in the units of matching work, so that a slice covers about 10,000. */
+    private static final long ENQUEUE_COST = 100;
+
     private final SessionRegistry registry;
     private final SessionSpec spec;
     private final Quota memory;
     private long usedBytes;
+    private long fanOutCost;
     private boolean yielding;
     private boolean closed;
 
@@ -87,6 +91,15 @@ final class SessionBudget implements ConnectionMemory {
             yielding = false;
             spec.listener().onYield(false);
         });
+    }
+
+    /** Charges a publish to several queues, whose work the size of a socket read does not bound. */
+    void chargeFanOut(int queues) {
+        fanOutCost += queues * ENQUEUE_COST;
+        if (fanOutCost > MessageFilter.INLINE_COST) {
+            chargeWork(fanOutCost);
+            fanOutCost = 0;
+        }
     }
 
     void close() {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Message;
 import io.sluicemq.api.Protocol;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.protocol.common.address.JmsDestination;
@@ -120,5 +121,23 @@ class MinimalProtocolTest {
         assertThat(events).containsExactly("waiting", "granted", "message body exceeds 4194304 bytes");
         assertThat(client.inbound().partialBytes()).isZero();
         assertThat(Arrays.mismatch(body.take(), sent)).isEqualTo(-1);
+    }
+
+    @Test
+    void shouldYieldWithinOneReadAfterManyEnqueues() {
+        for (int i = 0; i < 50; i++) {
+            client.source(new JmsDestination("wide", true, false), null);
+        }
+        byte[] empty = {};
+        client.run(() -> {
+            int published = 0;
+            for (; client.canRead() && published < 1000; published++) {
+                Message message = new Message(
+                        client, "amq.topic", "wide", List.of(), empty, empty, false, 4, Message.NO_TTL, null);
+                client.session().publish(message, null);
+            }
+            assertThat(published).isBetween(200, 220);
+        });
+        assertThat(client.canRead()).isTrue();
     }
 }
