@@ -12,6 +12,7 @@ import io.sluicemq.protocol.amqp091.codec.ProtocolFaultException;
 import io.sluicemq.protocol.amqp091.conversion.Amqp091ToPortableConverter;
 import io.sluicemq.protocol.amqp091.conversion.PortableToAmqp091Converter;
 import java.math.BigDecimal;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 
@@ -22,7 +23,6 @@ public final class Amqp091MessageFormat implements MessageFormat {
 
     private static final String APP_ID = "x-basic-app-id";
     private static final int DEFAULT_PRIORITY = 4;
-    private static final long MILLIS_PER_SECOND = 1000;
 
     private Amqp091MessageFormat() {}
 
@@ -66,7 +66,8 @@ public final class Amqp091MessageFormat implements MessageFormat {
         return switch (identifier) {
             case "JMSPriority" -> properties.has(BasicProperty.PRIORITY) ? properties.priority() : DEFAULT_PRIORITY;
             case "JMSDeliveryMode" -> message.durable() ? "PERSISTENT" : "NON_PERSISTENT";
-            case "JMSTimestamp" -> properties.has(BasicProperty.TIMESTAMP) ? millis(properties.timestamp()) : null;
+            case "JMSTimestamp" ->
+                Amqp091ToPortableConverter.creationTime(properties) instanceof Instant time ? time.toEpochMilli() : null;
             case "JMSMessageID" -> properties.messageId();
             case "JMSCorrelationID" -> properties.correlationId();
             case "JMSType" -> properties.type();
@@ -77,11 +78,6 @@ public final class Amqp091MessageFormat implements MessageFormat {
                 case Object value -> value;
             };
         };
-    }
-
-    /** Converts seconds to milliseconds; returns null on overflow. */
-    private static Long millis(long seconds) {
-        return Math.abs(seconds) > Long.MAX_VALUE / MILLIS_PER_SECOND ? null : (Long) (seconds * MILLIS_PER_SECOND);
     }
 
     /**

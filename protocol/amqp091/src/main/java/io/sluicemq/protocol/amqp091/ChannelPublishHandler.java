@@ -15,6 +15,7 @@ import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.common.consumer.SessionTransaction;
+import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
 import java.util.List;
 
@@ -170,7 +171,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         Message message = new Message(
                 Amqp091MessageFormat.INSTANCE,
                 exchange.value(),
-                routingKey.value(),
+                exchange.value().isEmpty() ? QpidAddressConverter.toQueueName(routingKey.value()) : routingKey.value(),
                 metadata.ccKeys(),
                 header,
                 complete,

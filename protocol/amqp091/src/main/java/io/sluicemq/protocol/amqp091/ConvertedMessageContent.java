@@ -10,17 +10,19 @@ import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.amqp091.conversion.PortableToAmqp091Converter;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.List;
 
 /** The AMQP 0-9-1 property bytes and body of a message from another protocol. */
 record ConvertedMessageContent(byte[] header, PortableMessage.Body.Data body) {
 
-    private record ConvertedHeader(BasicProperties properties, List<DeadLetterEvent> deaths) {}
+    /** @param created the creation time at full precision; null if absent */
+    private record ConvertedHeader(BasicProperties properties, List<DeadLetterEvent> deaths, Instant created) {}
 
     private static final ForeignMessageCache<ConvertedHeader> CACHE =
             new ForeignMessageCache<>(ConvertedMessageContent::convert);
 
-    /** @param absoluteExpiry whether the client treats the expiration as an absolute time (Qpid JMS) */
+    /** @param absoluteExpiry whether the client reads the expiration and timestamp as epoch milliseconds (Qpid JMS) */
     static ConvertedMessageContent of(Delivery delivery, boolean absoluteExpiry) {
         Message message = delivery.message();
         String expiration = expiration(delivery, absoluteExpiry);
@@ -29,6 +31,9 @@ record ConvertedMessageContent(byte[] header, PortableMessage.Body.Data body) {
         BasicProperties properties = expiration == null
                 ? converted.properties()
                 : converted.properties().edit().set(BasicProperty.EXPIRATION, expiration).build();
+        if (absoluteExpiry && converted.created() != null) {
+            properties = properties.edit().set(BasicProperty.TIMESTAMP, converted.created().toEpochMilli()).build();
+        }
         return new ConvertedMessageContent(
                 DeliveryHeaderEncoder.of(properties, converted.deaths(), delivery),
                 content.body());
@@ -36,8 +41,10 @@ record ConvertedMessageContent(byte[] header, PortableMessage.Body.Data body) {
 
     private static ForeignMessageCache.Converted<ConvertedHeader> convert(Message message, PortableMessage portable) {
         PortableToAmqp091Converter.Content content = PortableToAmqp091Converter.of(portable, message.durable(), null);
+        Instant created =
+                portable.properties().get(PortableMessage.Property.CREATION_TIME) instanceof Instant time ? time : null;
         return new ForeignMessageCache.Converted<>(
-                new ConvertedHeader(content.properties(), portable.deaths()), content.body());
+                new ConvertedHeader(content.properties(), portable.deaths(), created), content.body());
     }
 
     private static String expiration(Delivery delivery, boolean absoluteExpiry) {

@@ -60,20 +60,22 @@ class MessageContractTest {
 
     @Contract(ContractFeature.REQUEST_REPLY)
     @Spec({"1.0 §3.2.4", "0-9-1 queue.declare exclusive"})
-    void shouldReplyToATemporaryQueue(ContractFixture fixture, ContractClient peer) throws Exception {
+    void shouldReplyToTemporaryAndNamedQueues(ContractFixture fixture, ContractClient peer) throws Exception {
         ContractDestination requests = fixture.queue();
         ContractSession requester = fixture.session();
         ContractSession responder = fixture.connect(peer, false).session();
-        ContractDestination replies = requester.temporaryQueue();
-        Receiver receiver = requester.consume(replies);
+        Receiver server = responder.consume(requests);
+        for (ContractDestination replies : List.of(requester.temporaryQueue(), fixture.queue())) {
+            Receiver receiver = requester.consume(replies);
 
-        requester.send(requests, ContractMessage.correlated("question", "request-1", replies));
-        ContractMessage request = responder.consume(requests).receive();
-        responder.send(request.replyTo(), ContractMessage.correlated("answer", request.correlationId(), null));
+            requester.send(requests, ContractMessage.correlated("question", "request-1", replies));
+            ContractMessage request = server.receive();
+            responder.send(request.replyTo(), ContractMessage.correlated("answer", request.correlationId(), null));
 
-        ContractMessage reply = receiver.receive();
-        assertThat(reply.text()).isEqualTo("answer");
-        assertThat(reply.correlationId()).isEqualTo("request-1");
+            ContractMessage reply = receiver.receive();
+            assertThat(reply.text()).isEqualTo("answer");
+            assertThat(reply.correlationId()).isEqualTo("request-1");
+        }
     }
 
     @Contract(ContractFeature.JMS_MESSAGES)
@@ -133,12 +135,12 @@ class MessageContractTest {
         assertThat(((ObjectMessage) messages.get(4)).getObject()).isEqualTo(TEXT);
     }
 
-    /** Conversion may truncate a timestamp to seconds, and derive the expiration from a time to live. */
+    /** Conversion may derive the expiration from a time to live. */
     private static void assertHeaders(Message message, Message sent) throws JMSException {
         assertThat(message.getJMSPriority()).isEqualTo(7);
         assertThat(message.getJMSType()).isEqualTo("order");
         assertThat(message.getJMSMessageID()).startsWith("ID:");
-        assertThat(message.getJMSTimestamp() / 1000).as("timestamp").isEqualTo(sent.getJMSTimestamp() / 1000);
+        assertThat(message.getJMSTimestamp()).as("timestamp").isEqualTo(sent.getJMSTimestamp());
         assertThat(message.getJMSExpiration() - sent.getJMSExpiration()).as("expiration").isBetween(-60_000L, 60_000L);
     }
 }

@@ -44,6 +44,21 @@ public final class Amqp091ToPortableConverter {
         return new Amqp091ToPortableConverter(message).read();
     }
 
+    /**
+     * Returns the timestamp property, or null if it is absent or its milliseconds overflow. Its unit is seconds
+     * (§4.2.5.4), but Qpid JMS 0-x, which marks each message with a destination type, sends milliseconds.
+     */
+    public static Instant creationTime(BasicProperties basic) {
+        if (!basic.has(BasicProperty.TIMESTAMP)) {
+            return null;
+        }
+        long value = basic.timestamp();
+        if (value >= MessageConversionConstants.MIN_EPOCH_MILLIS && basic.hasHeader("JMS_QPID_DESTTYPE")) {
+            return Instant.ofEpochMilli(value);
+        }
+        return FieldValueConverter.instant(new Timestamp(value)) instanceof Instant time ? time : null;
+    }
+
     private PortableMessage read() {
         basic.headers().forEach(this::mapHeader);
         put(Property.MESSAGE_ID, id(basic.messageId(), MessageConversionConstants.MESSAGE_ID));
@@ -56,10 +71,7 @@ public final class Amqp091ToPortableConverter {
         put(Property.CONTENT_TYPE, text(basic.contentType(), MessageConversionConstants.CONTENT_TYPE));
         put(Property.CONTENT_ENCODING, text(basic.contentEncoding(), MessageConversionConstants.CONTENT_ENCODING));
         put(Property.REPLY_TO_GROUP_ID, text(null, MessageConversionConstants.REPLY_TO_GROUP_ID));
-        if (basic.has(BasicProperty.TIMESTAMP)
-                && FieldValueConverter.instant(new Timestamp(basic.timestamp())) instanceof Instant time) {
-            properties.put(Property.CREATION_TIME, time);
-        }
+        put(Property.CREATION_TIME, creationTime(basic));
         readGroup();
         annotate(MessageConversionConstants.APP_ID, basic.appId());
         annotate(MessageConversionConstants.CLUSTER_ID, basic.clusterId());

@@ -36,6 +36,9 @@ final class MessageConversionConstants {
             "x-last-death-exchange",
             "x-delivery-count");
 
+    /** Timestamps from here on are plausible as milliseconds (2001-09-09) but not as seconds. */
+    static final long MIN_EPOCH_MILLIS = 1_000_000_000_000L;
+
     private MessageConversionConstants() {}
 
     /** Whether the header is part of the delivery history, which is regenerated for each delivery. */

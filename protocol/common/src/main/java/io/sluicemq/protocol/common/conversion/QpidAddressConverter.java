@@ -3,6 +3,7 @@ package io.sluicemq.protocol.common.conversion;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,6 +41,16 @@ public final class QpidAddressConverter {
             return queue.isEmpty() ? address : queue;
         }
         return "/exchanges/" + encoded(parts[0]) + (key.isEmpty() ? "" : "/" + encoded(key));
+    }
+
+    /**
+     * Returns the queue that a routing key of the default exchange names. A RabbitMQ client replies by using the
+     * reply-to property as that key, so the key may be the binding URL of a queue.
+     */
+    public static String toQueueName(String routingKey) {
+        return routingKey.startsWith("direct://amq.direct/") || routingKey.startsWith("direct:///")
+                ? Objects.requireNonNull(toPlain(routingKey))
+                : routingKey;
     }
 
     private static String option(String address, int options) {
