@@ -246,6 +246,16 @@ public enum LogEvent {
     CLUSTER_OPERATION_FAILED(5511, Level.WARN,
             "A background operation of the cluster failed, such as a rebuild or a leadership transfer.",
             "If this repeats, fix the cause given in the message."),
+    LEADER_SERVING(5521, Level.INFO, "This cluster node has recovered the journal and serves clients.", "None."),
+    LEADER_STOPPED_SERVING(5522, Level.INFO,
+            "This cluster node is closing its clients because it lost leadership or is stopping.",
+            "None if it was planned. Otherwise run `sluicemq cluster status`."),
+    LEADER_FAILED(5523, Level.ERROR, "The leader could not open or write the journal, and hands over leadership.",
+            "Correct the reported cause on this node."),
+    NODE_FAILED(5524, Level.ERROR, "A cluster node could not start or stop its broker engine. The process exits.",
+            "Check the heap size and the disk, then restart the node."),
+    CLIENT_FORWARDING_FAILED(5525, Level.WARN, "A follower closed clients because it reached no leader for 5 seconds.",
+            "Run `sluicemq cluster status`, and check the leader's `forward-port` and certificate."),
 
     // ---- 6: management
 

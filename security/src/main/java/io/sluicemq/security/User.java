@@ -147,6 +147,11 @@ public final class User {
         return stored != null ? stored.keys(hash) : password == null ? null : password.keys(hash);
     }
 
+    void resetUsage() {
+        quotas.connections().release(quotas.connections().used());
+        quotas.channels().release(quotas.channels().used());
+    }
+
     /** Returns the principal after authentication, or throws {@link AuthenticationException} if the peer's address is not allowed. */
     UserPrincipal admit(Peer peer) {
         if (loopbackOnly && !peer.loopback()) {

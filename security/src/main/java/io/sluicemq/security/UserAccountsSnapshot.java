@@ -86,6 +86,11 @@ public final class UserAccountsSnapshot {
         previous.byName.values().stream().filter(user -> !byName.containsKey(user.name())).forEach(User::revokeAccess);
     }
 
+    /** Sets every user's connection and channel counts to zero. No session may be open. */
+    public void resetUsage() {
+        byName.values().forEach(User::resetUsage);
+    }
+
     /** Returns the user, or null. */
     public User find(String name) {
         return byName.get(name);

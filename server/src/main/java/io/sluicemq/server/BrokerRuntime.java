@@ -1,13 +1,18 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.Protocol;
+import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ClusterAdmin;
+import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.admin.StorageWarning;
+import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.base.option.HostPort;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.server.config.ClusterConfig;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.ListenerConfig;
 import io.sluicemq.server.config.ListenerConfigKeys;
@@ -18,6 +23,7 @@ import io.sluicemq.server.data.DataDirectoryException;
 import io.sluicemq.server.data.JournalLoader;
 import io.sluicemq.server.data.SegmentQuarantine;
 import io.sluicemq.server.users.UserRegistry;
+import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.transport.ListenException;
 import io.sluicemq.transport.ListenerOptions;
 import io.sluicemq.transport.NettyLoopGroup;
@@ -37,6 +43,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,6 +65,8 @@ final class BrokerRuntime {
     private UserRegistry users;
     private FailureCountingAuthenticator authenticator;
     private ConfigReloader reloader;
+    /** Null for a single broker. */
+    private ClusterNode node;
     /** Null on a cluster node that does not lead. */
     private volatile EngineRuntime serving;
 
@@ -87,7 +96,11 @@ final class BrokerRuntime {
         try {
             data = config.data() == null ? null : DataDirectory.open(config.data());
             openSettings(config);
-            openSingleBroker(effectiveConfig());
+            if (started.cluster() == null) {
+                openSingleBroker(effectiveConfig());
+            } else {
+                openClusterNode(started.cluster());
+            }
         } catch (DataDirectoryException e) {
             throw new StartupException(e.getMessage() + (e.isInUse() ? " (choose another with --data)" : ""), e);
         }
@@ -96,6 +109,7 @@ final class BrokerRuntime {
     private void openSettings(ServerConfig config) {
         users = new UserRegistry(config, started.stored(), started.users(), this::onUsersChanged);
         authenticator = new FailureCountingAuthenticator(users.authenticator());
+        reloader = new ConfigReloader(this, started);
     }
 
     private void onUsersChanged() {
@@ -108,11 +122,44 @@ final class BrokerRuntime {
         return config();
     }
 
-    /** Makes a started engine the target of admin operations, before it accepts clients. */
-    void attach(EngineRuntime next) {
+    /** The replicated documents of a new cluster. */
+    Map<String, byte[]> initialDocuments() throws IOException {
+        return Map.of();
+    }
+
+    /** Applies the replicated documents. Called only while no engine is attached. */
+    void loadDocuments(Map<String, byte[]> documents) {}
+
+    void startEngine(EngineRuntime engine, ServerConfig config, Consumer<String> onJournalFailed) {
+        engine.start(config, authenticator, failures, onJournalFailed);
+    }
+
+    /**
+     * Makes a started engine the target of admin operations, before it accepts clients.
+     *
+     * @param epoch null for a single broker
+     */
+    void attach(EngineRuntime next, Epoch epoch) {
         serving = next;
-        reloader = new ConfigReloader(this, started);
-        next.links().apply(started.links()); // the queues of static bridges must exist before clients publish
+        reloader.startLinks(next); // the queues of static bridges must exist before clients publish
+    }
+
+    /** Called after an epoch has ended and before its event loops stop, even if its engine was never attached. */
+    void detach() {
+        serving = null;
+    }
+
+    private void openClusterNode(ClusterConfig cluster) {
+        node = new ClusterNode(this, cluster, failures);
+        bindListeners(node.loops());
+        HostPort forward = new HostPort(cluster.options().bindHost(), cluster.ownAddress().forwardPort());
+        String key = "cluster.nodes." + cluster.options().node() + ".forward-port";
+        node.start(bind(node.loops(), forward, cluster.serverTls(), key));
+        management.forwardWith(node.forwarder());
+        openManagement(EngineProxy.of(BrokerAdmin.class, this, EngineRuntime::operations), node.loops());
+        if (cluster.serverTls() != null) {
+            ConfigReloader.warnIfExpiring("cluster", cluster.serverTls());
+        }
     }
 
     private void openSingleBroker(ServerConfig config) throws DataDirectoryException {
@@ -120,11 +167,10 @@ final class BrokerRuntime {
                 ? null
                 : JournalLoader.open(data, config.storage(), config.virtualHosts(), config.limits());
         serving = new EngineRuntime(store, store == null ? null : SegmentQuarantine.watch(data, store.journal()));
-        serving.start(config, authenticator, failures, failure::complete);
-        attach(serving);
-        for (ListenerConfig listener : config.listeners()) {
-            listeners.put(listener.name(), openListener(listener, serving.protocols(), config.limits()));
-        }
+        startEngine(serving, config, this::fail);
+        attach(serving, null);
+        bindListeners(serving.loops());
+        listeners.values().forEach(each -> each.route(each.newService(serving.loops(), serving.protocols(), false)));
         openManagement(serving.operations(), serving.loops());
     }
 
@@ -136,18 +182,26 @@ final class BrokerRuntime {
         management.openAdminSocket(operations, server, users);
     }
 
-    private TcpListener openListener(ListenerConfig listener, List<Protocol> protocols, LimitsConfig limits) {
-        ListenerOptions defaults = ListenerOptions.of(listener.address().host(), listener.address().port());
+    private void bindListeners(NettyLoopGroup loops) {
+        for (ListenerConfig listener : config().listeners()) {
+            String name = listener.name();
+            String key = (name.equals(ListenerConfigKeys.DEFAULT_LISTENER) ? "--port or " : "")
+                    + "listeners." + name + ".port";
+            listeners.put(name, bind(loops, listener.address(), started.tls().get(name), key));
+        }
+    }
+
+    /** @param key the setting to change if the port is in use */
+    private TcpListener bind(NettyLoopGroup loops, HostPort address, TlsServerContext tls, String key) {
+        LimitsConfig limits = config().limits();
+        ListenerOptions defaults = ListenerOptions.of(address.host(), address.port());
         ListenerOptions options = defaults.withLimits(limits.maxConnections(), limits.maxUnauthenticatedConnections())
                 .withTimeouts(limits.handshakeTimeout(), defaults.closeTimeout())
-                .withTls(started.tls().get(listener.name()));
+                .withTls(tls);
         try {
-            return TcpListener.open(serving.loops(), protocols, options);
+            return TcpListener.bind(loops, options);
         } catch (ListenException e) {
-            String hint = e.getMessage().endsWith("in use")
-                    ? " (change " + (listener.name().equals(ListenerConfigKeys.DEFAULT_LISTENER) ? "--port or " : "")
-                            + "listeners." + listener.name() + ".port)"
-                    : "";
+            String hint = e.getMessage().endsWith("in use") ? " (change " + key + ")" : "";
             throw new StartupException(e.getMessage() + hint, e);
         }
     }
@@ -211,19 +265,43 @@ final class BrokerRuntime {
     }
 
     EngineRuntime requireServing() {
-        return serving;
+        return serving().orElseThrow(() -> node.unavailable());
+    }
+
+    /** Empty for a single broker. */
+    Optional<ClusterNode> node() {
+        return Optional.ofNullable(node);
+    }
+
+    Optional<ClusterAdmin> cluster() {
+        return node().map(ClusterNode::admin);
+    }
+
+    DataDirectory data() {
+        return data;
+    }
+
+    /** Stops the broker in the background because its storage has failed. */
+    void fail(String reason) {
+        failure.complete(reason);
     }
 
     BrokerEngine engine() {
         return requireServing().engine();
     }
 
+    Authenticator authenticator() {
+        return authenticator;
+    }
+
     UserRegistry users() {
         return users;
     }
 
-    LinkRuntime links() {
-        return requireServing().links();
+    LinkAdmin links() {
+        return node == null
+                ? serving.links().engine()
+                : EngineProxy.of(LinkAdmin.class, this, each -> each.links().engine());
     }
 
     ConfigReloader reloader() {
@@ -266,6 +344,9 @@ final class BrokerRuntime {
             Thread.currentThread().interrupt();
             throw new IllegalStateException("interrupted while " + action, e);
         } catch (ExecutionException | TimeoutException e) {
+            if (e.getCause() instanceof ClusterUnavailableException lost) {
+                throw new ClusterUnavailableException(lost.getMessage(), e);
+            }
             throw new IllegalStateException(action + " failed or timed out after " + QUERY_TIMEOUT, e);
         }
     }
@@ -285,17 +366,21 @@ final class BrokerRuntime {
 
     private void release(boolean checkpoint) {
         management.closeAdminSocket();
-        if (serving != null) {
+        if (node != null) {
+            node.stop();
+        } else if (serving != null) {
             closeConnections();
         }
         if (users != null) {
             users.close();
         }
         management.closeHttp(); // only now, so that health checks report the shutdown while connections close
-        if (checkpoint) {
+        if (node != null) {
+            node.close();
+        } else if (checkpoint) {
             serving.checkpoint();
         }
-        boolean stored = serving == null || serving.close();
+        boolean stored = serving().map(EngineRuntime::close).orElse(true);
         if (data != null && stored) {
             try {
                 data.close();

@@ -45,7 +45,7 @@ final class ConfigReloader {
         this.started = loaded;
         this.current = loaded;
         this.addressSettings = loaded.config().addressSettings();
-        this.hostLimits = new VirtualHostLimitRegistry(runtime.engine(), loaded.config());
+        this.hostLimits = new VirtualHostLimitRegistry(runtime, loaded.config());
         this.httpTls = loaded.config().http().enabled() ? loaded.httpTls() : null;
     }
 
@@ -96,7 +96,8 @@ final class ConfigReloader {
 
     private void apply(AddressSettings settings) {
         addressSettings = settings;
-        BrokerRuntime.await(runtime.engine().addressSettings(settings), "applying address settings");
+        runtime.serving()
+                .ifPresent(each -> each.await(engine -> engine.addressSettings(settings), "applying address settings"));
     }
 
     /** @param actor the actor recorded in the audit log */
@@ -117,6 +118,7 @@ final class ConfigReloader {
         needRestart.removeAll(ReloadResult.RELOADABLE);
         reloadTls(next, applied, needRestart);
         reloadLinks(next, applied);
+        runtime.node().ifPresent(node -> node.reload(next.cluster(), applied, needRestart));
         applied.addAll(reverted);
         applied.addAll(hosts.reverted());
         hosts.needRestart()
@@ -128,9 +130,13 @@ final class ConfigReloader {
         return reload;
     }
 
+    synchronized void startLinks(EngineRuntime engine) {
+        engine.applyLinks(current.links());
+    }
+
     /** Also reports entries whose keys are unchanged but whose password or TLS files have new contents. */
     private void reloadLinks(ReloadableConfig.LoadedConfig next, List<String> applied) {
-        runtime.links().apply(next.links());
+        runtime.serving().ifPresent(engine -> engine.applyLinks(next.links()));
         for (LinkConfig link : next.links()) {
             String key = link.policy().mode().kind() + "s";
             if (!current.links().contains(link) && !applied.contains(key)) {

@@ -4,6 +4,7 @@ import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Protocol;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.StorageWarning;
+import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.broker.config.BrokerConfig;
@@ -24,9 +25,11 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -144,6 +147,20 @@ final class EngineRuntime {
     void failOperations(RuntimeException failure) {
         operationFailure = failure;
         pendingOperations.forEach(operation -> operation.completeExceptionally(failure));
+    }
+
+    /** Runs a {@linkplain #guard guarded} operation and waits for its result. */
+    <T> T await(Function<BrokerEngine, CompletableFuture<T>> operation, String action) {
+        try {
+            return BrokerRuntime.await(guard(operation.apply(engine)), action);
+        } catch (RejectedExecutionException e) {
+            throw operationFailure == null ? e : operationFailure;
+        }
+    }
+
+    /** Waits until changed entries have drained and new ones have started, but not until they are connected. */
+    void applyLinks(List<LinkConfig> configs) {
+        await(_ -> links.engine().apply(configs), "applying bridges and federations");
     }
 
     void drainLinks() {

@@ -2,7 +2,6 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.admin.BrokerAdmin;
-import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.protocol.amqp10.bridge.Amqp10Provider;
 import io.sluicemq.protocol.amqp10.bridge.BrokerLinkEngine;
@@ -11,7 +10,6 @@ import io.sluicemq.security.SaslClients;
 import io.sluicemq.transport.NettyLoopGroup;
 import io.sluicemq.transport.TcpConnector;
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /** Connects the link engine to the network and owns the threads that it needs. Thread-safe. */
@@ -32,11 +30,6 @@ final class LinkRuntime {
 
     BrokerLinkEngine engine() {
         return engine;
-    }
-
-    /** Waits until changed entries have drained and new ones have started, but not until they are connected. */
-    void apply(List<LinkConfig> links) {
-        BrokerRuntime.await(engine.apply(links), "applying bridges and federations");
     }
 
     /** Closes the outbound connections that remain after {@link BrokerLinkEngine#stop}. */

@@ -95,7 +95,7 @@ final class LocalServerAdmin implements ServerAdmin {
 
     @Override
     public LinkAdmin links() {
-        return broker.links().engine();
+        return broker.links();
     }
 
     @Override
@@ -148,7 +148,9 @@ final class LocalServerAdmin implements ServerAdmin {
     public ReloadView reload(AdminCaller actor) {
         try {
             ReloadResult reload = broker.reloader().reload(actor.toString());
-            admin.recordEvent(BrokerEvent.Kind.RELOADED, "", reload.file().toString(), reload.toString());
+            if (broker.serving().isPresent()) {
+                admin.recordEvent(BrokerEvent.Kind.RELOADED, "", reload.file().toString(), reload.toString());
+            }
             return new ReloadView(reload.file().toString(), reload.applied(), reload.needRestart());
         } catch (ConfigException e) {
             throw invalid(e);

@@ -3,6 +3,7 @@ package io.sluicemq.server;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.option.HostPort;
 import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.console.ConsoleHttpRoutes;
 import io.sluicemq.management.http.AdminSocketHandler;
@@ -10,6 +11,7 @@ import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.HttpOptions;
 import io.sluicemq.management.http.HttpRoute;
 import io.sluicemq.management.http.HttpServer;
+import io.sluicemq.management.http.LeaderForwarder;
 import io.sluicemq.management.metrics.HealthHttpRoutes;
 import io.sluicemq.management.metrics.MetricsHttpRoutes;
 import io.sluicemq.server.config.HttpConfig;
@@ -39,9 +41,32 @@ final class ManagementEndpoints {
     private volatile HttpServer http;
 
     private MetricsHttpRoutes metrics;
+    /** Null for a single broker. */
+    private LeaderForwarder forwarder;
+    /** Created on first use. A leader needs it for forwarded requests even if its own HTTP server is disabled. */
+    private volatile HttpApi api;
 
     ManagementEndpoints(ReloadableConfig.LoadedConfig started) {
         this.started = started;
+    }
+
+    void forwardWith(LeaderForwarder clusterForwarder) {
+        forwarder = clusterForwarder;
+    }
+
+    private synchronized HttpApi api(BrokerAdmin operations, LocalServerAdmin server) {
+        if (api == null) {
+            List<HttpRoute> routes = new ArrayList<>(metrics == null ? List.of() : metrics.routes());
+            routes.addAll(new HealthHttpRoutes(operations, server, LIVENESS_TIMEOUT).routes());
+            routes.addAll(ConsoleHttpRoutes.routes());
+            api = new HttpApi(operations, server, routes, defaultOptions().responseTimeout(), forwarder);
+        }
+        return api;
+    }
+
+    private HttpOptions defaultOptions() {
+        HostPort address = started.config().http().address();
+        return HttpOptions.of(address.host(), address.port());
     }
 
     void openHttp(BrokerAdmin operations, LocalServerAdmin server) {
@@ -49,19 +74,13 @@ final class ManagementEndpoints {
         if (!config.enabled()) {
             return;
         }
-        HttpOptions options = HttpOptions.of(config.address().host(), config.address().port());
+        HttpOptions options = defaultOptions();
         options = options.withLimits(config.maxConnections(), options.maxRequests(), config.maxRequestSize())
                 .withTimeouts(config.requestTimeout(), options.responseTimeout())
                 .withTls(started.httpTls() == null ? null : toHttpTls(started.httpTls()));
         metrics = new MetricsHttpRoutes(operations, server, config.metrics());
-        Duration timeout = options.responseTimeout();
         try {
-            http = HttpServer.open(options, () -> {
-                List<HttpRoute> routes = new ArrayList<>(metrics.routes());
-                routes.addAll(new HealthHttpRoutes(operations, server, LIVENESS_TIMEOUT).routes());
-                routes.addAll(ConsoleHttpRoutes.routes());
-                return new HttpApi(operations, server, routes, timeout);
-            });
+            http = HttpServer.open(options, () -> api(operations, server));
         } catch (IOException e) {
             throw new StartupException(
                     "cannot listen on " + config.address() + " for HTTP: " + e.getMessage()
@@ -84,9 +103,13 @@ final class ManagementEndpoints {
         if (data == null) {
             return;
         }
+        AdminSocket.Handler handler =
+                new AdminSocketHandler(operations, server, () -> LocalServerAdmin.reloadUsers(users));
+        if (forwarder != null) {
+            handler = forwarder.start(() -> api(operations, server), handler);
+        }
         try {
-            admin = AdminSocket.open(
-                    data, new AdminSocketHandler(operations, server, () -> LocalServerAdmin.reloadUsers(users)));
+            admin = AdminSocket.open(data, handler);
         } catch (IOException e) {
             LogEvent.ADMIN_SOCKET_MISSING.log(LOG,
                     "Cannot open admin socket {}; commands such as 'sluicemq why' are unavailable: {}",
@@ -101,8 +124,8 @@ final class ManagementEndpoints {
     }
 
     void onUsersChanged() {
-        if (http != null) {
-            http.onUsersChanged();
+        if (api != null) {
+            api.onUsersChanged();
         }
     }
 

@@ -30,8 +30,12 @@ final class ProtocolFactory {
 
     ProtocolFactory(ServerConfig config, Supplier<BrokerLinkEngine> links) {
         providers = List.of(new Amqp091Provider(), new Amqp10Provider(links));
+        settings = settingsOf(config);
+    }
+
+    static ProtocolSettings settingsOf(ServerConfig config) {
         LimitsConfig limits = config.limits();
-        settings = new ProtocolSettings(
+        return new ProtocolSettings(
                 ProductVersion.get(),
                 Set.copyOf(config.virtualHosts()),
                 limits.channelMax(),

@@ -7,6 +7,8 @@ import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.security.UserAccountsSnapshot;
+import io.sluicemq.server.config.ClusterConfig;
+import io.sluicemq.server.config.ClusterConfigReader;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.HttpConfigKeys;
 import io.sluicemq.server.config.LinkConfigReader;
@@ -56,11 +58,12 @@ record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride>
      * @param stored the contents of the users file, or null
      * @param users the configured and stored users combined
      * @param links the bridges and federations, with the contents of their password and TLS files
+     * @param cluster null for a single broker
      */
     record LoadedConfig(
             ReloadableConfig source, ConfigValues settings, ServerConfig config, Map<String, TlsServerContext> tls,
             UsersFileContents stored,
-            UserAccountsSnapshot users, List<LinkConfig> links) {
+            UserAccountsSnapshot users, List<LinkConfig> links, ClusterConfig cluster) {
 
         /** Null for plain HTTP. */
         TlsServerContext httpTls() {
@@ -84,7 +87,7 @@ record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride>
         ServerConfig config = ServerConfig.of(settings, problems);
         UsersFileContents stored = stored(config);
         return new LoadedConfig(this, settings, config, tls(settings, config), stored, users(settings, config, stored),
-                LinkConfigReader.read(settings));
+                LinkConfigReader.read(settings), ClusterConfigReader.read(settings, config, ProductVersion.get()));
     }
 
     /** Returns null if the users file is optional and absent. */

@@ -1,10 +1,12 @@
 package io.sluicemq.server;
 
+import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.broker.capacity.AddressState;
+import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.ListenerConfigKeys;
@@ -144,6 +146,14 @@ public final class SluiceMQ implements AutoCloseable {
         return reloader().reload("the embedding application");
     }
 
+    /**
+     * The cluster of which this broker is a node; empty for a single broker. On a node that does not lead, the methods
+     * that query queues and links throw {@link io.sluicemq.api.admin.ClusterUnavailableException}.
+     */
+    public Optional<ClusterAdmin> cluster() {
+        return runtime.cluster();
+    }
+
     /** The broker's users and their permissions. */
     public UserDirectory users() {
         return runtime.users();
@@ -152,19 +162,19 @@ public final class SluiceMQ implements AutoCloseable {
     /** Usage, blocked producers and consumers of every address. Not an atomic snapshot. */
     public List<AddressState> addressStates() {
         runtime.requireRunning();
-        return BrokerRuntime.await(runtime.engine().addressStates(null, null, false), "collecting address states");
+        return runtime.requireServing().await(engine -> engine.addressStates(null, null, false), "collecting address states");
     }
 
     /** The status of the bridges and federations, including those that other brokers run on this one. */
     public List<LinkStatus> links() {
         runtime.requireRunning();
-        return BrokerRuntime.await(runtime.links().engine().status(), "collecting the status of links");
+        return BrokerRuntime.await(runtime.links().status(), "collecting the status of links");
     }
 
     /** The broker's counters. Not an atomic snapshot under load. */
     public BrokerCounters counters() {
         runtime.requireRunning();
-        return BrokerRuntime.await(runtime.engine().counters(), "collecting counters");
+        return runtime.requireServing().await(BrokerEngine::counters, "collecting counters");
     }
 
     /** Connection and traffic counters by listener name. */

@@ -1,5 +1,6 @@
 package io.sluicemq.server;
 
+import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigLocation;
@@ -124,7 +125,7 @@ public final class StandaloneServer {
         } catch (ConfigException e) {
             LogEvent.CONFIGURATION_INVALID.log(LOG, "Configuration is invalid; reload applied no changes:");
             e.problems().forEach(problem -> LogEvent.CONFIGURATION_ERROR.log(LOG, "{}", problem));
-        } catch (IllegalStateException e) {
+        } catch (IllegalStateException | ClusterUnavailableException e) {
             LogEvent.RELOAD_SKIPPED.log(LOG, "Cannot reload the configuration: {}", e.getMessage());
         }
     }
@@ -157,6 +158,8 @@ public final class StandaloneServer {
             if (line != null) {
                 LogEvent.COUNTERS.log(COUNTERS_LOG, "{}", line);
             }
+        } catch (ClusterUnavailableException e) {
+            COUNTERS_LOG.debug("No broker statistics: {}", e.getMessage());
         } catch (IllegalStateException e) {
             // An unresponsive event loop is worth logging but is no reason to exit.
             LogEvent.COUNTERS_TIMEOUT.log(COUNTERS_LOG, "Cannot collect broker statistics: {}", e.getMessage());

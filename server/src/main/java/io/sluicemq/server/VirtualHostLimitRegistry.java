@@ -29,14 +29,14 @@ final class VirtualHostLimitRegistry {
             VhostConfigKeys.HOST_MAX_CONNECTIONS,
             VhostConfigKeys.HOST_MAX_QUEUES, VhostConfigKeys.HOST_MAX_MESSAGE_SIZE);
 
-    private final BrokerEngine engine;
+    private final BrokerRuntime runtime;
     /** One entry per virtual host, containing only the limits that are set. */
     private final Map<String, Map<Option<Long>, Long>> limits = new LinkedHashMap<>();
     /** The limits overridden since the last reload, by virtual host. */
     private final Map<String, Set<Option<Long>>> overridden = new HashMap<>();
 
-    VirtualHostLimitRegistry(BrokerEngine engine, ServerConfig config) {
-        this.engine = engine;
+    VirtualHostLimitRegistry(BrokerRuntime runtime, ServerConfig config) {
+        this.runtime = runtime;
         config.virtualHosts().forEach(name -> limits.put(name, read(config, name)));
     }
 
@@ -82,7 +82,7 @@ final class VirtualHostLimitRegistry {
             return next;
         });
         overridden.clear();
-        return new ReloadOutcome(apply(), reverted);
+        return new ReloadOutcome(runtime.serving().isPresent() ? apply() : List.of(), reverted);
     }
 
     /** Returns the limits by virtual host and configuration key. An unlimited host has an empty map. */
@@ -149,6 +149,7 @@ final class VirtualHostLimitRegistry {
                 stored.put(name, AddressLimits.ofVirtualHost(bytes, messages));
             }
         });
+        BrokerEngine engine = runtime.engine();
         engine.hostLimits(counts);
         return engine.virtualHostLimits(stored);
     }

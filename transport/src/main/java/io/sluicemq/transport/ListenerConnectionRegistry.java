@@ -222,6 +222,10 @@ final class ListenerConnectionRegistry {
         return allClosed;
     }
 
+    void whenStopped(Runnable action) {
+        allClosed.thenRun(action);
+    }
+
     private static void abortAll(Set<NettyConnection> connections) {
         if (!connections.isEmpty()) {
             LogEvent.CONNECTIONS_ABORTED.log(LOG, "Shutdown timeout: aborting {} open connections", connections.size());

@@ -13,4 +13,16 @@ package io.sluicemq.transport;
  */
 public record ListenerCounters(
         int open, int unauthenticated, long accepted, long refused, long unknownProtocol, long bytesIn,
-        long bytesOut) {}
+        long bytesOut) {
+
+    ListenerCounters plus(ListenerCounters other) {
+        return new ListenerCounters(
+                open + other.open,
+                unauthenticated + other.unauthenticated,
+                accepted + other.accepted,
+                refused + other.refused,
+                unknownProtocol + other.unknownProtocol,
+                bytesIn + other.bytesIn,
+                bytesOut + other.bytesOut);
+    }
+}

@@ -92,6 +92,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private boolean outputBlocked;
     private boolean inputEnded;
     private boolean registering;
+    private boolean relayHeaderExpected;
 
     private ByteBuf out;
     private int outBytesExpected = MIN_OUT_BYTES;
@@ -330,6 +331,10 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     /** Returns true if a protocol matched and its engine was created. */
     private boolean detectProtocol() {
+        if (relayHeaderExpected) {
+            readRelayHeader();
+            return false; // the relay sends nothing more until the header is acknowledged
+        }
         boolean undecided = false;
         for (Protocol protocol : protocols) {
             Protocol.Match match = protocol.match(input);
@@ -345,6 +350,26 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             rejectProtocol();
         }
         return false;
+    }
+
+    void expectRelayHeader() {
+        relayHeaderExpected = true;
+    }
+
+    private void readRelayHeader() {
+        try {
+            RelayHeader header = RelayHeader.read(input);
+            if (header != null) {
+                relayHeaderExpected = false;
+                name = header.connection();
+                peer = header.client();
+                out().writeByte(RelayHeader.ACCEPTED);
+            }
+        } catch (IOException e) {
+            LOG.debug("{}: Invalid relay header: {}", name, e.toString());
+            connections.unknownProtocol();
+            abort();
+        }
     }
 
     /** Starts a connection that this broker opened. It has no protocols to detect. */

@@ -28,6 +28,7 @@ import java.security.cert.CertificateExpiredException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -48,6 +49,9 @@ public final class TcpConnector implements OutboundConnector {
     /** Each link has one attempt at a time, and a slow lookup must not delay the other links. */
     private final ExecutorService lookups = Executors.newCachedThreadPool(
             Thread.ofPlatform().daemon().name("sluicemq-dns-", 0).factory());
+
+    /** A relay opens many connections with the same settings, and a shared context lets them resume TLS sessions. */
+    private volatile Map.Entry<LinkTlsConfig, SslContext> lastContext;
 
     @FunctionalInterface
     interface HostResolver {
@@ -76,6 +80,15 @@ public final class TcpConnector implements OutboundConnector {
     public CompletableFuture<Void> stop(String reason, Duration closeTimeout) {
         lookups.shutdownNow();
         return connections.stop(reason, closeTimeout);
+    }
+
+    private SslContext cachedContext(LinkTlsConfig tls) throws SSLException {
+        Map.Entry<LinkTlsConfig, SslContext> last = lastContext;
+        if (last == null || !last.getKey().equals(tls)) {
+            last = Map.entry(tls, clientContext(tls));
+            lastContext = last;
+        }
+        return last.getValue();
     }
 
     private static SslContext clientContext(LinkTlsConfig tls) throws SSLException {
@@ -144,7 +157,7 @@ public final class TcpConnector implements OutboundConnector {
         private void resolve(LinkTlsConfig tls) {
             try {
                 List<InetAddress> found = List.of(resolver.resolve(url.host()));
-                SslContext context = url.tls() ? clientContext(tls) : null;
+                SslContext context = url.tls() ? cachedContext(tls) : null;
                 post(() -> {
                     if (!failed) {
                         tlsContext = context;

@@ -1,22 +1,23 @@
 package io.sluicemq.transport;
 
-import io.netty.channel.Channel;
-import io.netty.channel.ChannelException;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.ServerChannel;
 import io.netty.channel.socket.DuplexChannel;
-import io.netty.handler.ssl.SslHandler;
 import io.sluicemq.api.Protocol;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.SnapshotRef;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -30,16 +31,23 @@ public final class TcpListener {
     private static final Logger LOG = LoggerFactory.getLogger(TcpListener.class);
     private static final long ACCEPT_BACKOFF_MILLIS = 500;
 
+    /** How long a new connection waits for a service or, in a {@link ClientRelay}, for a leader. */
+    static final Duration MAX_WAIT = Duration.ofSeconds(5);
+
     private final ServerChannel channel;
-    private final ListenerConnectionRegistry connections;
+    private final ListenerOptions options;
+    private final Acceptor acceptor = new Acceptor();
     /** The TLS context for new connections; holds null for plain TCP. */
     private final SnapshotRef<TlsServerContext> tls;
+    /** Guarded by this, as is the next field. */
+    private final List<ListenerService> services = new ArrayList<>();
+    /** The counts that belong to no running service. */
+    private ListenerCounters retired = new ListenerCounters(0, 0, 0, 0, 0, 0, 0);
 
-    private TcpListener(ServerChannel channel, ListenerConnectionRegistry connections,
-            SnapshotRef<TlsServerContext> tls) {
+    private TcpListener(ServerChannel channel, ListenerOptions options) {
         this.channel = channel;
-        this.connections = connections;
-        this.tls = tls;
+        this.options = options;
+        this.tls = new SnapshotRef<>(options.tls());
     }
 
     /**
@@ -50,15 +58,19 @@ public final class TcpListener {
      */
     public static TcpListener open(NettyLoopGroup loops, List<Protocol> protocols, ListenerOptions options)
             throws ListenException {
-        if (protocols.isEmpty()) {
-            throw new IllegalArgumentException("a listener requires at least one protocol");
-        }
-        ListenerConnectionRegistry connections = new ListenerConnectionRegistry(loops.all(), options);
-        SnapshotRef<TlsServerContext> tls = new SnapshotRef<>(options.tls());
+        ListenerService service = new ListenerService(loops, protocols, options, false);
+        TcpListener listener = bind(loops, options);
+        listener.route(listener.add(service));
+        return listener;
+    }
+
+    /** Like {@link #open}, but connections wait until {@link #route} is called. The first loop accepts them. */
+    public static TcpListener bind(NettyLoopGroup loops, ListenerOptions options) throws ListenException {
         ServerChannel channel = loops.kind().serverChannel();
+        TcpListener listener = new TcpListener(channel, options);
         channel.config().setOption(ChannelOption.SO_REUSEADDR, true);
         channel.config().setOption(ChannelOption.SO_BACKLOG, options.backlog());
-        channel.pipeline().addLast(new Acceptor(loops, List.copyOf(protocols), options, connections, tls));
+        channel.pipeline().addLast(listener.acceptor);
         ChannelFuture bound = loops.loop(0).eventLoop().register(channel);
         InetSocketAddress address = new InetSocketAddress(options.host(), options.port());
         if (bound.awaitUninterruptibly().isSuccess()) {
@@ -68,7 +80,36 @@ public final class TcpListener {
             channel.close().awaitUninterruptibly();
             throw new ListenException(options.host() + ":" + options.port(), bound.cause());
         }
-        return new TcpListener(channel, connections, tls);
+        return listener;
+    }
+
+    /**
+     * Creates a service for {@link #route}, with this listener's limits.
+     *
+     * @param relayed whether the peers are {@link ClientRelay}s, which are trusted to identify their clients
+     */
+    public ListenerService newService(NettyLoopGroup loops, List<Protocol> protocols, boolean relayed) {
+        return add(new ListenerService(loops, protocols, options, relayed));
+    }
+
+    private synchronized ListenerService add(ListenerService service) {
+        services.add(service);
+        service.connections().whenStopped(() -> retire(service));
+        return service;
+    }
+
+    private synchronized void retire(ListenerService service) {
+        services.remove(service);
+        retired = retired.plus(service.connections().counters());
+    }
+
+    /**
+     * Passes waiting and new connections to a service. Does not block.
+     *
+     * @param service null to make new connections wait, for at most five seconds
+     */
+    public void route(ListenerService service) {
+        channel.eventLoop().execute(() -> acceptor.route(service));
     }
 
     /** Returns the bound address, including the actual port if port 0 was requested. */
@@ -93,8 +134,8 @@ public final class TcpListener {
         tls.publish(next);
     }
 
-    public ListenerCounters counters() {
-        return connections.counters();
+    public synchronized ListenerCounters counters() {
+        return services.stream().map(each -> each.connections().counters()).reduce(retired, ListenerCounters::plus);
     }
 
     /** Closes the port. Open connections are not affected. */
@@ -108,69 +149,61 @@ public final class TcpListener {
      * @param reason the text sent to clients
      * @return a future that completes, on any thread, when the port and all connections are closed
      */
-    public CompletableFuture<Void> stop(String reason, Duration timeout) {
+    public synchronized CompletableFuture<Void> stop(String reason, Duration timeout) {
         var portClosed = new CompletableFuture<Void>();
         channel.close().addListener(done -> portClosed.complete(null));
-        return CompletableFuture.allOf(portClosed, connections.stop(reason, timeout));
+        return List.copyOf(services).stream()
+                .map(service -> service.stop(reason, timeout))
+                .reduce(portClosed, CompletableFuture::allOf);
     }
 
-    /** Assigns accepted sockets to event loops. Runs on the accepting loop. */
-    private static final class Acceptor extends ChannelInboundHandlerAdapter {
+    /** Passes accepted sockets to the current service. Runs on the accepting loop. */
+    private final class Acceptor extends ChannelInboundHandlerAdapter {
 
-        private final NettyLoopGroup loops;
-        private final List<Protocol> protocols;
-        private final ListenerOptions options;
-        private final ListenerConnectionRegistry connections;
-        private final SnapshotRef<TlsServerContext> tls;
         private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
-        private int next;
+        /** The sockets that wait for a service, with their timeouts. They belong to no loop and are not read. */
+        private final Map<DuplexChannel, Future<?>> parked = new LinkedHashMap<>();
 
-        Acceptor(
-                NettyLoopGroup loops, List<Protocol> protocols, ListenerOptions options,
-                ListenerConnectionRegistry connections,
-                SnapshotRef<TlsServerContext> tls) {
-            this.tls = tls;
-            this.loops = loops;
-            this.protocols = protocols;
-            this.options = options;
-            this.connections = connections;
-        }
+        private ListenerService target;
 
         @Override
         public void channelRead(ChannelHandlerContext context, Object message) {
             DuplexChannel accepted = (DuplexChannel) message;
-            if (!connections.admit(accepted.localAddress(), accepted.remoteAddress())) {
-                accepted.unsafe().closeForcibly();
-                return;
+            if (target != null) {
+                target.accept(accepted, tls.get());
+            } else if (parked.size() < options.maxUnauthenticated()) {
+                parked.put(accepted, channel.eventLoop()
+                        .schedule(() -> refuse(accepted), MAX_WAIT.toNanos(), TimeUnit.NANOSECONDS));
+            } else {
+                refuse(accepted);
             }
-            NettyLoop loop = loops.loop(next);
-            next = (next + 1) % loops.size();
-            try {
-                loops.configure(accepted, options);
-            } catch (ChannelException e) { // the peer may be gone already
-                discard(accepted, e);
-                return;
-            }
-            TlsServerContext current = tls.get();
-            SslHandler handler = current == null ? null : current.handler(loops.allocator());
-            if (handler != null) {
-                accepted.pipeline().addLast(handler);
-            }
-            accepted.pipeline()
-                    .addLast(new NettyConnection(loop, loop.coalescer(), accepted, handler, protocols, options,
-                            connections,
-                            loop.failures()));
-            loop.eventLoop().register(accepted).addListener(registered -> {
-                if (!registered.isSuccess()) {
-                    discard(accepted, registered.cause());
-                }
-            });
         }
 
-        private void discard(Channel accepted, Throwable cause) {
-            LOG.debug("Failed to set up an accepted connection: {}", cause.toString());
+        void route(ListenerService next) {
+            target = next;
+            if (next != null) {
+                parked.forEach((accepted, timeout) -> {
+                    timeout.cancel(false);
+                    next.accept(accepted, tls.get());
+                });
+                parked.clear();
+            }
+        }
+
+        private void refuse(DuplexChannel accepted) {
+            Future<?> timeout = parked.remove(accepted);
+            if (timeout != null) {
+                timeout.cancel(false);
+            }
+            synchronized (TcpListener.this) {
+                retired = retired.plus(new ListenerCounters(0, 0, 0, 1, 0, 0, 0));
+            }
             accepted.unsafe().closeForcibly();
-            connections.onSetupFailed();
+        }
+
+        @Override
+        public void channelInactive(ChannelHandlerContext context) {
+            List.copyOf(parked.keySet()).forEach(this::refuse);
         }
 
         /** Backs off, because the usual cause is file descriptor exhaustion and an immediate retry would fail. */

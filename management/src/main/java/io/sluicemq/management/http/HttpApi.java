@@ -3,6 +3,7 @@ package io.sluicemq.management.http;
 import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
@@ -15,6 +16,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,6 +26,12 @@ public final class HttpApi {
     private static final Logger LOG = LoggerFactory.getLogger(HttpApi.class);
     private static final Duration LOGIN_CACHE_TTL = Duration.ofSeconds(30);
 
+    /** A {@code Content-Length} below 1,000 bytes. */
+    private static final Pattern SMALL_BODY = Pattern.compile("\\d{1,3}");
+
+    /** Null for a single broker. */
+    private final LeaderForwarder forwarder;
+
     private final HttpRouter router;
     private final HttpBasicAuthenticator authenticator;
     private final Duration timeout;
@@ -32,6 +40,17 @@ public final class HttpApi {
 
     /** @param timeout the response timeout */
     public HttpApi(BrokerAdmin broker, ServerAdmin server, List<HttpRoute> extraRoutes, Duration timeout) {
+        this(broker, server, extraRoutes, timeout, null);
+    }
+
+    /** @param forwarder null for a single broker */
+    public HttpApi(
+            BrokerAdmin broker,
+            ServerAdmin server,
+            List<HttpRoute> extraRoutes,
+            Duration timeout,
+            LeaderForwarder forwarder) {
+        this.forwarder = forwarder;
         this.timeout = timeout;
         this.virtualHosts = () -> broker.virtualHosts();
         this.authenticator = new HttpBasicAuthenticator(server, LOGIN_CACHE_TTL, timeout);
@@ -94,8 +113,18 @@ public final class HttpApi {
 
     /** Handles a request, converting exceptions to error responses. */
     public ApiResponse respond(Request request) {
+        return handle(request, forwarder != null && forwarder.forwards(request.rawPath()));
+    }
+
+    ApiResponse respondLocally(Request request) {
+        return handle(request, false);
+    }
+
+    private ApiResponse handle(Request request, boolean forward) {
         try {
-            return dispatch(request);
+            return forward ? forward(request) : dispatch(request);
+        } catch (ClusterUnavailableException e) {
+            return ApiResponse.error(503, "cluster_unavailable", e.getMessage()).withHeader("Retry-After", "1");
         } catch (HttpRouter.MethodNotAllowedException e) {
             return e.toResponse();
         } catch (ApiException e) {
@@ -116,6 +145,16 @@ public final class HttpApi {
     private static ApiResponse respond(ApiException error) {
         ApiResponse response = error.toResponse();
         return error.status() == 401 ? response.withHeader("WWW-Authenticate", "Basic realm=\"SluiceMQ\"") : response;
+    }
+
+    /** The leader authenticates the request. This node's users may lag, so they only guard the memory for bodies. */
+    private ApiResponse forward(Request request) {
+        Map<String, String> headers = request.headers();
+        if (headers.containsKey("transfer-encoding")
+                || !SMALL_BODY.matcher(headers.getOrDefault("content-length", "0")).matches()) {
+            authenticator.authenticate(headers.get("authorization"), request.peer());
+        }
+        return forwarder.forward(request);
     }
 
     private ApiResponse dispatch(Request request) {

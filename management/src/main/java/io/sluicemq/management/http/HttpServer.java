@@ -214,14 +214,6 @@ public final class HttpServer implements AutoCloseable {
         return socket.socket().getLocalPort();
     }
 
-    /** Invalidates cached logins. */
-    public void onUsersChanged() {
-        HttpApi current = api;
-        if (current != null) {
-            current.onUsersChanged();
-        }
-    }
-
     /** Stops accepting and closes all connections. */
     @Override
     public void close() {

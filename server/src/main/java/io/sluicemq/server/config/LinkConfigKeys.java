@@ -20,7 +20,7 @@ final class LinkConfigKeys {
 
     private static final OptionType<List<String>> PATTERNS = OptionType.listOf(NameOptionType.NAME);
 
-    private static final OptionType<String> URL = OptionType.STRING.where(
+    static final OptionType<String> URL = OptionType.STRING.where(
             "a URL such as amqp://host:5672 or amqps://host, without credentials or a path",
             text -> LinkUrl.parse(text).isPresent());
 

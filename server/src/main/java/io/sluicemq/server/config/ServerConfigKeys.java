@@ -72,7 +72,8 @@ public final class ServerConfigKeys {
             AddressConfigKeys.TOPICS,
             VhostConfigKeys.VIRTUAL_HOST_LIMITS,
             LinkConfigKeys.BRIDGES,
-            LinkConfigKeys.FEDERATIONS);
+            LinkConfigKeys.FEDERATIONS,
+            ClusterConfigKeys.CLUSTER);
 
     /** The entries that a reload applies; all others require a restart. */
     public static final List<ConfigEntry> RELOADABLE =

@@ -30,6 +30,7 @@ import java.util.stream.Stream;
  * sluicemq.format   "sluicemq data folder, format 1" and a line feed
  * log/              the journal
  * sluicemq.journal  empty; shows that a journal was created, so that a lost one is not mistaken for a new one
+ * cluster/          a cluster member's identity and Raft log
  * quarantine/       segments in which the broker found corruption
  * repair-N/         the report and the original files of a journal repair
  * admin.sock        the admin socket, while a broker runs

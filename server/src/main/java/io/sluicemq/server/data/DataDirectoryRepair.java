@@ -2,6 +2,7 @@ package io.sluicemq.server.data;
 
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.recovery.RepairPlan;
+import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.store.JournalInspector;
 import io.sluicemq.store.JournalSalvage;
 import io.sluicemq.store.disk.DurableFiles;
@@ -62,6 +63,11 @@ public final class DataDirectoryRepair {
     }
 
     private boolean lockAndRepair(boolean dryRun) throws IOException, DataDirectoryException {
+        if (!dryRun && ClusterDirectory.isMember(data)) {
+            throw new DataDirectoryException(data + " belongs to a cluster member, whose journal must equal the"
+                    + " leader's; start the node to rebuild it or, if no other copy is left, move "
+                    + data.resolve("cluster") + " away and repair the journal as a single broker's");
+        }
         if (DataDirectory.isFormatFileLost(data)) {
             JournalSalvage.scan(journal); // fails unless the directory holds a journal of this format
             out.println("CORRUPT " + DataDirectory.FORMAT_FILE + ": missing or invalid; "

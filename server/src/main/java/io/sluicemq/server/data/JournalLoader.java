@@ -3,6 +3,7 @@ package io.sluicemq.server.data;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.StorageConfig;
 import io.sluicemq.store.CorruptJournalException;
@@ -11,6 +12,7 @@ import io.sluicemq.store.RecoveryReport;
 import io.sluicemq.store.SyncMode;
 import io.sluicemq.store.ThreadWorkerScheduler;
 import io.sluicemq.store.UnsupportedJournalFormatException;
+import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DurableFiles;
 import io.sluicemq.store.disk.FileSystemDisk;
 import java.io.IOException;
@@ -44,16 +46,42 @@ public final class JournalLoader {
         Path path = dir.path().resolve(DataDirectory.JOURNAL_DIRECTORY);
         String prefix = "cannot use the journal in " + path + ": ";
         Path marker = dir.path().resolve(DataDirectory.JOURNAL_MARKER);
-        long startNanos = System.nanoTime();
-        RecoveredBrokerState store;
+        if (ClusterDirectory.isMember(dir.path())) {
+            throw new DataDirectoryException("data directory " + dir.path()
+                    + " belongs to a cluster member, but the configuration has no cluster section");
+        }
         try {
             if (Files.exists(marker) && isEmpty(path)) {
                 throw new DataDirectoryException(prefix + "all files are missing; put them back, restore a backup, or"
                         + " delete " + marker + " to start without any queues and messages");
             }
             Files.createDirectories(path);
-            store = RecoveredBrokerState.open(
-                    new FileSystemDisk(path), options(config, limits), new ThreadWorkerScheduler("sluicemq-"));
+        } catch (IOException e) {
+            throw new DataDirectoryException(prefix + reason(e), e);
+        }
+        RecoveredBrokerState store = open(dir, new FileSystemDisk(path), config, virtualHosts, limits);
+        try {
+            if (Files.notExists(marker)) {
+                DurableFiles.sync(dir.path()); // the journal directory must be durable before the marker
+                Files.createFile(marker);
+            }
+        } catch (IOException e) {
+            store.close();
+            throw DataDirectory.unusable(dir.path(), e);
+        }
+        return store;
+    }
+
+    /** Opens and recovers the journal through {@code disk}, which may replicate the directory. */
+    public static RecoveredBrokerState open(
+            DataDirectory dir, Disk disk, StorageConfig config, List<String> virtualHosts, LimitsConfig limits)
+            throws DataDirectoryException {
+        Path path = dir.path().resolve(DataDirectory.JOURNAL_DIRECTORY);
+        String prefix = "cannot use the journal in " + path + ": ";
+        long startNanos = System.nanoTime();
+        RecoveredBrokerState store;
+        try {
+            store = RecoveredBrokerState.open(disk, options(config, limits), new ThreadWorkerScheduler("sluicemq-"));
         } catch (CorruptJournalException e) {
             throw new DataDirectoryException(e.getMessage() + "; nothing was changed", e);
         } catch (UnsupportedJournalFormatException e) {
@@ -67,15 +95,6 @@ public final class JournalLoader {
                 throw new DataDirectoryException(prefix + "it contains queues or exchanges of virtual host '" + host
                         + "', which is not listed in virtual-hosts");
             }
-        }
-        try {
-            if (Files.notExists(marker)) {
-                DurableFiles.sync(dir.path()); // the journal directory must be durable before the marker
-                Files.createFile(marker);
-            }
-        } catch (IOException e) {
-            store.close();
-            throw DataDirectory.unusable(dir.path(), e);
         }
         report(store, path, System.nanoTime() - startNanos);
         return store;

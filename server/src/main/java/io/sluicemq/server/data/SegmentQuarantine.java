@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,17 +40,23 @@ public final class SegmentQuarantine {
 
     /** Starts to observe a journal that has been recovered but not started. */
     public static SegmentQuarantine watch(DataDirectory data, Journal journal) {
+        return watch(data, journal, file -> {});
+    }
+
+    /** @param onCorrupt receives the name of a corrupt file before the reader learns of the failure */
+    public static SegmentQuarantine watch(DataDirectory data, Journal journal, Consumer<String> onCorrupt) {
         SegmentQuarantine quarantine = new SegmentQuarantine(data.path());
-        journal.setReadFailureListener(quarantine::onReadFailed);
+        journal.setReadFailureListener(failure -> quarantine.onReadFailed(failure, onCorrupt));
         if (journal.recovery().shortenedFile() != null) {
             quarantine.preserve(journal.recovery().shortenedFile());
         }
         return quarantine;
     }
 
-    private void onReadFailed(IOException failure) {
+    private void onReadFailed(IOException failure, Consumer<String> onCorrupt) {
         if (failure instanceof CorruptJournalException corrupt) {
             preserve(corrupt.file());
+            onCorrupt.accept(corrupt.file());
         } else {
             unreadableUntilNanos = System.nanoTime() + UNREADABLE_NANOS;
         }

@@ -97,6 +97,11 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         return UserAccountsSnapshot.of(users, stored == null ? null : stored.decoySecret());
     }
 
+    /** Forgets all connections and channels, after the engine that served them has been discarded. */
+    public void resetUsage() {
+        published.get().resetUsage();
+    }
+
     public boolean hasOnlyGuest() {
         return state.hasOnlyGuest();
     }

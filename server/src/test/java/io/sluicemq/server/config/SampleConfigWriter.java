@@ -42,7 +42,7 @@ final class SampleConfigWriter {
                 inner.entries().forEach(each -> entry(indent + "  ", each, inItem || isOptIn(inner)));
             }
             case ConfigSectionMap named -> {
-                line(indent, named.key() + ":");
+                line(indent, (inItem ? "#" : "") + named.key() + ":");
                 line(indent + "  ",
                         "#" + (named == ListenerConfigKeys.LISTENERS ? ListenerConfigKeys.DEFAULT_LISTENER : "name")
                                 + ":");

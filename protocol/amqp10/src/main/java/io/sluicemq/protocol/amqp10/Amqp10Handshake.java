@@ -6,6 +6,7 @@ import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.TransportConnection;
 import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
@@ -18,6 +19,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.apache.qpid.protonj2.buffer.ProtonBuffer;
 import org.apache.qpid.protonj2.buffer.impl.ProtonByteArrayBufferAllocator;
 import org.apache.qpid.protonj2.types.Symbol;
@@ -50,6 +52,11 @@ final class Amqp10Handshake implements ConnectionHandshake {
     /** Later versions imply stream filter expressions, token renewal and direct reply-to over AMQP 1.0. */
     private static final String RABBITMQ_FEATURE_LEVEL = "4.0.0";
 
+    /** Enough for an open frame that lists a cluster's nodes by their longest possible host names. */
+    private static final int MIN_FRAME_FOR_SERVER_LIST = 4096;
+
+    private static final Symbol FAILOVER_SERVER_LIST = Symbol.valueOf("failover-server-list");
+
     private static final String VIRTUAL_HOST_PREFIX = "vhost:";
     private static final String DEFAULT_VIRTUAL_HOST = "/";
     private static final Symbol SOLE_CONNECTION = Symbol.valueOf("sole-connection-for-container");
@@ -78,13 +85,15 @@ final class Amqp10Handshake implements ConnectionHandshake {
     private final LoginSequence login;
     private final Amqp10Options options;
     private final PeerConnection.Acceptor acceptor;
+    private final Supplier<List<LinkUrl>> failoverServers;
     private Step step = Step.HEADER;
     private boolean headerSent;
     private boolean openSent;
 
     Amqp10Handshake(
             Amqp10Connection connection, TransportConnection transport, Broker broker, Authenticator authenticator,
-            Amqp10Options options, PeerConnection.Acceptor acceptor) {
+            Amqp10Options options, PeerConnection.Acceptor acceptor, Supplier<List<LinkUrl>> failoverServers) {
+        this.failoverServers = failoverServers;
         this.acceptor = acceptor;
         this.connection = connection;
         this.transport = transport;
@@ -327,7 +336,12 @@ final class Amqp10Handshake implements ConnectionHandshake {
                 offered.add(capability);
             }
         }
-        connection.write(0, newOpen(options, more).setOfferedCapabilities(offered.toArray(Symbol[]::new)));
+        Map<Symbol, Object> properties = new LinkedHashMap<>(more == null ? Map.of() : more);
+        List<LinkUrl> servers = failoverServers.get();
+        if (!servers.isEmpty() && remote.hasContainerId() && remote.getMaxFrameSize() >= MIN_FRAME_FOR_SERVER_LIST) {
+            properties.put(FAILOVER_SERVER_LIST, servers.stream().map(Amqp10Redirect::describe).toList());
+        }
+        connection.write(0, newOpen(options, properties).setOfferedCapabilities(offered.toArray(Symbol[]::new)));
         openSent = true;
     }
 

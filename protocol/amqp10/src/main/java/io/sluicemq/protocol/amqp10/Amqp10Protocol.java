@@ -6,11 +6,14 @@ import io.sluicemq.api.Broker;
 import io.sluicemq.api.Protocol;
 import io.sluicemq.api.ProtocolEngine;
 import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.common.connection.ConnectionLimits;
 import io.sluicemq.protocol.common.connection.ConnectionLogger;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,6 +30,7 @@ public final class Amqp10Protocol implements Protocol {
     private final ConnectionLimits limits;
     private final ResumableLinkRegistry links;
     private final PeerConnection.Acceptor acceptor;
+    private Supplier<List<LinkUrl>> failoverServers = List::of;
     /** Rate-limits log lines caused by peers that have not completed the handshake. */
     private final LogRateLimiter handshakeLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
 
@@ -60,6 +64,11 @@ public final class Amqp10Protocol implements Protocol {
         this.links = links;
     }
 
+    /** Advertises the nodes of a cluster in {@code failover-server-list}. Call before accepting connections. */
+    public void setFailoverServers(Supplier<List<LinkUrl>> servers) {
+        failoverServers = servers;
+    }
+
     @Override
     public String name() {
         return NAME;
@@ -78,7 +87,7 @@ public final class Amqp10Protocol implements Protocol {
     public ProtocolEngine open(TransportConnection transport) {
         ConnectionLogger log = new ConnectionLogger(transport.loop(), transport.name(), handshakeLogLimiter, LOG);
         return new Amqp10Connection(transport, options, links, log, limits,
-                connection -> new Amqp10Handshake(connection, transport, broker, authenticator, options, acceptor));
+                connection -> new Amqp10Handshake(connection, transport, broker, authenticator, options, acceptor, failoverServers));
     }
 
     /** Starts the handshake on a connection that this broker has opened to another one. */

@@ -1,0 +1,90 @@
+package io.sluicemq.management.http;
+
+import io.sluicemq.api.Authenticator.Peer;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Objects;
+
+/** Encodes the HTTP requests and responses that a {@link LeaderForwarder} exchanges with another node. */
+final class ForwardedHttpCodec {
+
+    /** Both nodes hold a forwarded response in memory, whereas the leader streams a direct one. */
+    static final int MAX_RESPONSE_BYTES = 15 << 20;
+
+    private ForwardedHttpCodec() {}
+
+    static void writeRequest(DataOutputStream out, HttpApi.Request request) throws IOException {
+        out.writeUTF(request.peer().address());
+        out.writeBoolean(request.peer().loopback());
+        out.writeUTF(request.method());
+        out.writeUTF(request.rawPath());
+        writeMap(out, request.query());
+        writeMap(out, request.headers());
+        out.write(request.body().read());
+    }
+
+    static HttpApi.Request readRequest(ByteArrayInputStream bytes) throws IOException {
+        DataInputStream in = new DataInputStream(bytes);
+        Peer peer = new Peer(in.readUTF(), in.readBoolean());
+        return new HttpApi.Request(in.readUTF(), in.readUTF(), readMap(in), readMap(in), bytes::readAllBytes, peer);
+    }
+
+    static byte[] encode(ApiResponse response) throws IOException {
+        BoundedBuffer bytes = new BoundedBuffer();
+        DataOutputStream out = new DataOutputStream(bytes);
+        out.writeShort(response.status());
+        out.writeUTF(Objects.requireNonNullElse(response.contentType(), ""));
+        writeMap(out, response.headers());
+        if (response.stream() == null) {
+            out.write(response.bytes());
+        } else {
+            response.stream().writeTo(out);
+        }
+        return bytes.overflowed
+                ? encode(ApiResponse.error(502, "too_large", "the response is too large to forward;"
+                        + " use page and page_size, or send the request to the leader"))
+                : bytes.toByteArray();
+    }
+
+    static ApiResponse decode(byte[] response) throws IOException {
+        DataInputStream in = new DataInputStream(new ByteArrayInputStream(response));
+        int status = in.readShort();
+        String contentType = in.readUTF();
+        Map<String, String> headers = readMap(in);
+        return new ApiResponse(status, contentType.isEmpty() ? null : contentType, in.readAllBytes(), headers);
+    }
+
+    private static void writeMap(DataOutputStream out, Map<String, String> map) throws IOException {
+        out.writeShort(map.size());
+        for (Map.Entry<String, String> entry : map.entrySet()) {
+            out.writeUTF(entry.getKey());
+            out.writeUTF(Objects.requireNonNullElse(entry.getValue(), ""));
+        }
+    }
+
+    private static Map<String, String> readMap(DataInputStream in) throws IOException {
+        Map<String, String> map = new LinkedHashMap<>();
+        for (int left = in.readUnsignedShort(); left > 0; left--) {
+            map.put(in.readUTF(), in.readUTF());
+        }
+        return map;
+    }
+
+    private static final class BoundedBuffer extends ByteArrayOutputStream {
+
+        private boolean overflowed;
+
+        @Override
+        public synchronized void write(byte[] bytes, int offset, int length) {
+            overflowed |= length > MAX_RESPONSE_BYTES - count;
+            if (!overflowed) {
+                super.write(bytes, offset, length);
+            }
+        }
+    }
+}

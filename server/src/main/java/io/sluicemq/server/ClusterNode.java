@@ -1,0 +1,225 @@
+package io.sluicemq.server;
+
+import io.sluicemq.api.admin.ClusterAdmin;
+import io.sluicemq.api.admin.ClusterStatus;
+import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.cluster.Cluster;
+import io.sluicemq.cluster.ClusterListener;
+import io.sluicemq.cluster.RatisCluster;
+import io.sluicemq.management.http.LeaderForwarder;
+import io.sluicemq.server.config.ClusterConfig;
+import io.sluicemq.server.config.ClusterConfigKeys;
+import io.sluicemq.store.replica.Epoch;
+import io.sluicemq.transport.NettyLoopGroup;
+import io.sluicemq.transport.SocketIoBackend;
+import io.sluicemq.transport.TcpListener;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Connects a broker process to its cluster. One lifecycle thread runs the {@link EpochRunner}s in order, and applies
+ * replicated documents between them. Thread-safe: components are assigned only during startup.
+ */
+final class ClusterNode implements ClusterListener {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterNode.class);
+
+    private static final String STOPPING = "the broker is stopping";
+    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(15);
+
+    private final BrokerRuntime runtime;
+    /** Accept and forward connections and authenticate HTTP requests. They outlive the engines and their loops. */
+    private final NettyLoopGroup loops;
+
+    private final ExecutorService lifecycle = Executors.newSingleThreadExecutor(
+            Thread.ofPlatform().daemon().name("sluicemq-node").factory());
+    private final AtomicBoolean documentsChanged = new AtomicBoolean();
+    private final LeaderForwarder forwarder = new LeaderForwarder(this::isFollower, this::callLeader);
+    private ClusterConfig config;
+    private ClientRouter router;
+    private volatile Cluster cluster;
+    private volatile EpochRunner current;
+    private volatile boolean stopping;
+
+    /** The caller must call {@link #stop} and {@link #close} even if {@link #start} fails. */
+    ClusterNode(BrokerRuntime runtime, ClusterConfig config, TaskFailureHandler failures) {
+        this.runtime = runtime;
+        this.config = config;
+        this.loops = new NettyLoopGroup(
+                Math.ceilDiv(runtime.config().ioThreads(), 2), SocketIoBackend.preferred(), failures, Duration.ZERO);
+    }
+
+    /** Returns without waiting for a leader. The client listeners must be bound. */
+    void start(TcpListener forwardPort) {
+        router = new ClientRouter(runtime, config, loops, forwardPort);
+        CompletableFuture<Void> started = new CompletableFuture<>();
+        lifecycle.execute(started::join); // events may arrive before the cluster is assigned
+        try {
+            cluster = RatisCluster.start(config.options(), this);
+            runtime.loadDocuments(cluster.documents());
+        } catch (IOException e) {
+            throw new StartupException("cannot start cluster node " + config.options().node() + ": " + e.getMessage(), e);
+        } finally {
+            stopping = cluster == null;
+            started.complete(null);
+        }
+    }
+
+    NettyLoopGroup loops() {
+        return loops;
+    }
+
+    ClusterAdmin admin() {
+        return cluster;
+    }
+
+    LeaderForwarder forwarder() {
+        return forwarder;
+    }
+
+    private boolean isFollower() {
+        return router.isFollower();
+    }
+
+    private byte[] callLeader(byte[] request, Duration timeout) throws IOException {
+        return cluster.callLeader(request, timeout);
+    }
+
+    /** Explains why this node has no engine. */
+    ClusterUnavailableException unavailable() {
+        ClusterStatus status = cluster.status();
+        String role = isFollower()
+                ? "this node is a follower; the leader is " + status.leader()
+                : "this node is recovering the journal to become the leader";
+        return new ClusterUnavailableException(status.reason().isEmpty() ? role : status.reason(), null);
+    }
+
+    /** Applies the reloadable settings and updates the two lists of keys. Must not be called concurrently. */
+    void reload(ClusterConfig next, List<String> applied, List<String> needRestart) {
+        if (!config.canReload(next)) {
+            return;
+        }
+        ClusterConfig before = config;
+        config = before.reload(next);
+        cluster.reload(config.options());
+        router.reload(config);
+        needRestart.removeIf(ClusterConfigKeys::isReloadable);
+        if (!before.options().nodes().equals(next.options().nodes())
+                || !before.clientUris().equals(next.clientUris())) {
+            applied.add("cluster.nodes");
+        }
+        if (!before.clientTls().equals(next.clientTls())) {
+            applied.add("cluster.tls");
+            ConfigReloader.warnIfExpiring("cluster", next.serverTls());
+        }
+        if (before.options().catchUpBytesPerSecond() != next.options().catchUpBytesPerSecond()) {
+            applied.add("cluster.catch-up-rate");
+        }
+    }
+
+    @Override
+    public void onPromoted(Epoch epoch) {
+        if (!submit(() -> lead(epoch))) {
+            epoch.close();
+        }
+    }
+
+    private void lead(Epoch epoch) {
+        current = new EpochRunner(runtime, cluster, router, epoch);
+        if (stopping) {
+            current.finish(STOPPING);
+        }
+        current.run();
+        current = null;
+    }
+
+    @Override
+    public void onLeaderChanged(String leader) {
+        router.setLeader(leader);
+    }
+
+    @Override
+    public void onDocumentsChanged() {
+        if (documentsChanged.compareAndSet(false, true)) {
+            submit(() -> {
+                documentsChanged.set(false);
+                if (!stopping) {
+                    runtime.loadDocuments(cluster.documents());
+                }
+            });
+        }
+    }
+
+    @Override
+    public Map<String, byte[]> initialDocuments() throws IOException {
+        return runtime.initialDocuments();
+    }
+
+    @Override
+    public byte[] onRequest(byte[] request) throws IOException {
+        return forwarder.serve(request);
+    }
+
+    @Override
+    public void onFatal(String reason) {
+        runtime.fail(reason);
+    }
+
+    /** Returns false if the node is stopping. */
+    private boolean submit(Runnable task) {
+        try {
+            lifecycle.execute(() -> {
+                try {
+                    task.run();
+                } catch (RuntimeException | Error e) {
+                    LogEvent.NODE_FAILED.log(LOG, "Internal error in the cluster node", e);
+                    onFatal(e.toString());
+                }
+            });
+            return true;
+        } catch (RejectedExecutionException e) {
+            return false;
+        }
+    }
+
+    /** Stops the engine, if there is one, and then transfers leadership and stops replicating. */
+    void stop() {
+        stopping = true;
+        runtime.listeners().values().forEach(TcpListener::stopAccepting);
+        EpochRunner leading = current;
+        if (leading != null) {
+            leading.finish(STOPPING);
+        }
+        lifecycle.shutdown();
+        try {
+            if (!lifecycle.awaitTermination(STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
+                LogEvent.NODE_FAILED.log(LOG, "The broker engine did not stop within {} s", STOP_TIMEOUT.toSeconds());
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        if (router != null) {
+            router.close(STOPPING);
+        }
+        if (cluster != null) {
+            cluster.close();
+        }
+    }
+
+    /** Releases the ports and event loops. */
+    void close() {
+        loops.close();
+    }
+}

@@ -1,0 +1,141 @@
+package io.sluicemq.server;
+
+import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.cluster.Cluster;
+import io.sluicemq.server.config.ServerConfig;
+import io.sluicemq.server.data.DataDirectoryException;
+import io.sluicemq.server.data.JournalLoader;
+import io.sluicemq.server.data.SegmentQuarantine;
+import io.sluicemq.store.CorruptJournalException;
+import io.sluicemq.store.replica.Epoch;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs a broker engine for one {@link Epoch}: recovers the journal, serves clients until the epoch ends or the node
+ * stops, and discards the engine.
+ *
+ * <p>Invariant: the epoch is not closed while a client, link or admin request can observe the engine. Closing it fails
+ * the journal, and the engine would then reject operations that the next leader may still commit.
+ */
+final class EpochRunner {
+
+    private static final Logger LOG = LoggerFactory.getLogger(EpochRunner.class);
+
+    private static final Duration DEMOTION_CLOSE_TIMEOUT = Duration.ofMillis(200);
+
+    private final BrokerRuntime runtime;
+    private final Cluster cluster;
+    private final ClientRouter router;
+    private final Epoch epoch;
+    /** Completes with the reason to stop serving. */
+    private final CompletableFuture<String> finished = new CompletableFuture<>();
+    /** Cleared by whichever is first: the end of recovery or its cancellation. */
+    private final AtomicBoolean recovering = new AtomicBoolean(true);
+    /** Why this node is unable to lead, or null. */
+    private volatile String failure;
+
+    private EngineRuntime engine;
+
+    EpochRunner(BrokerRuntime runtime, Cluster cluster, ClientRouter router, Epoch epoch) {
+        this.runtime = runtime;
+        this.cluster = cluster;
+        this.router = router;
+        this.epoch = epoch;
+    }
+
+    /** Makes {@link #run} return, after a checkpoint if the epoch has not ended. Callable from any thread. */
+    void finish(String reason) {
+        finished.complete(reason);
+        if (recovering.compareAndSet(true, false)) {
+            epoch.close(); // recovery may be blocked in a write
+        }
+    }
+
+    /** Blocks until the engine has been discarded. */
+    void run() {
+        epoch.ended().thenAccept(this::finish);
+        try {
+            if (!finished.isDone()) {
+                serve();
+            }
+        } catch (DataDirectoryException e) {
+            if (e.getCause() instanceof CorruptJournalException corrupt) {
+                cluster.verify(corrupt.file());
+            }
+            fail(e.getMessage());
+        } catch (RuntimeException e) {
+            LOG.debug("Promotion failed", e);
+            fail(e.toString());
+        } finally {
+            discard();
+        }
+        if (failure != null) {
+            cluster.stepDown(failure);
+        }
+    }
+
+    private void serve() throws DataDirectoryException {
+        long startNanos = System.nanoTime();
+        runtime.loadDocuments(cluster.documents());
+        ServerConfig config = runtime.effectiveConfig();
+        RecoveredBrokerState store = JournalLoader.open(
+                runtime.data(), epoch.disk(), config.storage(), config.virtualHosts(), config.limits());
+        // Verification ends the epoch before a queue can discard a message that is intact on the other nodes.
+        engine = new EngineRuntime(store, SegmentQuarantine.watch(runtime.data(), store.journal(), cluster::verify));
+        runtime.startEngine(engine, config, this::fail);
+        epoch.ended().thenAccept(this::failOperations);
+        if (recovering.compareAndSet(true, false)) {
+            runtime.attach(engine, epoch);
+            router.serve(engine);
+            LogEvent.LEADER_SERVING.log(LOG, "Serving clients as the leader; promotion took {} ms",
+                    TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos));
+            LogEvent.LEADER_STOPPED_SERVING.log(LOG, "No longer serving clients as the leader: {}", finished.join());
+        }
+    }
+
+    /** Ignores the failures that result from the end of the epoch. */
+    private void fail(String reason) {
+        if (!epoch.ended().isDone()) {
+            failure = reason;
+            LogEvent.LEADER_FAILED.log(LOG, "Giving up leadership because the broker engine failed: {}", reason);
+            epoch.end(reason);
+        }
+    }
+
+    private void failOperations(String reason) {
+        engine.failOperations(new ClusterUnavailableException(
+                "this node lost leadership (" + reason + "); the outcome of the operation is unknown", null));
+    }
+
+    private void discard() {
+        if (engine == null) {
+            epoch.close();
+            return;
+        }
+        if (finished.isDone() && !epoch.ended().isDone()) {
+            engine.drainLinks();
+            closeConnections(finished.join(), EngineRuntime.FORCE_CLOSE_TIMEOUT);
+            engine.checkpoint();
+        } else {
+            closeConnections("the cluster leader is changing", DEMOTION_CLOSE_TIMEOUT);
+        }
+        String reason = finished.getNow("the broker engine failed");
+        epoch.end(reason);
+        failOperations(reason);
+        runtime.detach();
+        epoch.close();
+        engine.close();
+        runtime.users().resetUsage(); // sessions that were waiting for the journal never released their quotas
+    }
+
+    private void closeConnections(String reason, Duration timeout) {
+        engine.closeConnections(reason, timeout, router.stopServing(reason, timeout));
+    }
+}

@@ -1,0 +1,192 @@
+package io.sluicemq.server.config;
+
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.HostPort;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.cluster.ClusterOptions;
+import io.sluicemq.cluster.ClusterOptions.NodeAddress;
+import io.sluicemq.server.config.ClusterConfigKeys.FollowerClients;
+import io.sluicemq.transport.PemFiles;
+import io.sluicemq.transport.TlsFileException;
+import io.sluicemq.transport.TlsFileException.Part;
+import io.sluicemq.transport.TlsServerContext;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.X509Certificate;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.X509ExtendedKeyManager;
+import javax.net.ssl.X509ExtendedTrustManager;
+
+/** Validates the {@code cluster} section and reads its TLS files. */
+public final class ClusterConfigReader {
+
+    private static final int MAX_PORT = 65535;
+    private static final Pattern LOOPBACK = Pattern.compile("(?i)localhost|127(\\.\\d{1,3}){3}|\\[?::1]?");
+
+    private final ConfigValues root;
+    private final ConfigValues section;
+    private final List<ConfigProblem> problems = new ArrayList<>();
+    private final Map<String, NodeAddress> nodes = new LinkedHashMap<>();
+    private final Map<String, LinkUrl> clientUris = new LinkedHashMap<>();
+    private final Map<HostPort, String> usedPorts = new HashMap<>();
+    private ClusterOptions.MutualTls mutualTls;
+    private TlsServerContext serverTls;
+    private LinkTlsConfig clientTls = LinkTlsConfig.DEFAULT;
+
+    private ClusterConfigReader(ConfigValues root) {
+        this.root = root;
+        this.section = root.section(ClusterConfigKeys.CLUSTER);
+    }
+
+    /** Returns null for a single broker. All required keys must be present. */
+    public static ClusterConfig read(ConfigValues settings, ServerConfig config, String version)
+            throws ConfigException {
+        return settings.has(ClusterConfigKeys.CLUSTER)
+                ? new ClusterConfigReader(settings).assemble(config, version)
+                : null;
+    }
+
+    private ClusterConfig assemble(ServerConfig config, String version) throws ConfigException {
+        checkOtherSections(config);
+        section.sections(ClusterConfigKeys.NODES).forEach(this::readNode);
+        String node = section.get(ClusterConfigKeys.NODE);
+        if (!nodes.containsKey(node)) {
+            report(section.location(ClusterConfigKeys.NODE), "cluster.node",
+                    "is '" + node + "': expected one of cluster.nodes " + nodes.keySet());
+        }
+        String host = section.get(ClusterConfigKeys.HOST);
+        if (section.has(ClusterConfigKeys.TLS)) {
+            readTls(section.section(ClusterConfigKeys.TLS));
+        } else if (!LOOPBACK.matcher(host).matches()) {
+            report(section.location(ClusterConfigKeys.HOST), "cluster.host",
+                    "is '" + host + "': expected a loopback address unless cluster.tls is set");
+        }
+        if (!problems.isEmpty()) {
+            throw new ConfigException(problems);
+        }
+        ClusterOptions options = new ClusterOptions(
+                config.data(),
+                node,
+                host,
+                nodes,
+                mutualTls,
+                section.get(ClusterConfigKeys.ELECTION_TIMEOUT),
+                section.get(ClusterConfigKeys.CATCH_UP_LOG),
+                section.get(ClusterConfigKeys.CATCH_UP_RATE),
+                version);
+        return new ClusterConfig(
+                options, section.get(ClusterConfigKeys.FOLLOWER_CLIENTS), clientUris, serverTls, clientTls);
+    }
+
+    private void checkOtherSections(ServerConfig config) {
+        if (config.data() == null) {
+            report(section.location(), "cluster", "requires a data directory: set data");
+        }
+        if (!config.storage().sync().equals("always")) {
+            report(root.section(StorageConfigKeys.STORAGE).location(StorageConfigKeys.SYNC), "storage.sync",
+                    "is '" + config.storage().sync() + "': expected always in a cluster");
+        }
+        if (config.usersFileRequired()) {
+            report(root.location(UserConfigKeys.USERS_FILE), "users-file",
+                    "cannot be set in a cluster, which replicates the users in the data directory");
+        }
+    }
+
+    private void readNode(String name, ConfigValues node) {
+        String key = "cluster.nodes." + name;
+        int port = readPort(key, node, ClusterConfigKeys.PORT, node.get(ClusterConfigKeys.PORT));
+        nodes.put(name, new NodeAddress(
+                node.get(ClusterConfigKeys.NODE_HOST),
+                port,
+                readPort(key, node, ClusterConfigKeys.TRANSFER_PORT, port + 1),
+                readPort(key, node, ClusterConfigKeys.FORWARD_PORT, port + 2)));
+        node.find(ClusterConfigKeys.CLIENT_URI).flatMap(LinkUrl::parse).ifPresent(uri -> clientUris.put(name, uri));
+        if (!clientUris.containsKey(name)
+                && section.get(ClusterConfigKeys.FOLLOWER_CLIENTS) == FollowerClients.REDIRECT) {
+            report(node.location(), key, "has no 'client-uri', which follower-clients: redirect requires");
+        }
+    }
+
+    private int readPort(String nodeKey, ConfigValues node, Option<Integer> option, int fallback) {
+        String key = nodeKey + "." + option.key();
+        int port = node.find(option).orElse(fallback);
+        if (port > MAX_PORT) {
+            report(node.location(), key, "defaults to " + port + ": expected at most " + MAX_PORT);
+            return port;
+        }
+        HostPort address = new HostPort(node.get(ClusterConfigKeys.NODE_HOST), port);
+        String other = usedPorts.putIfAbsent(address, key);
+        if (other != null) {
+            report(node.location(option), key, "and " + other + " both use " + address
+                    + ": expected three distinct ports for each node");
+        }
+        return port;
+    }
+
+    private void readTls(ConfigValues tls) {
+        Path certificate = tls.get(ClusterConfigKeys.TLS_CERTIFICATE);
+        Path key = tls.get(ListenerConfigKeys.TLS_KEY);
+        Path ca = tls.get(ClusterConfigKeys.TLS_CA);
+        try {
+            serverTls = TlsServerContext.read(
+                    certificate, key, ca, TlsServerContext.ClientAuth.REQUIRED, TlsServerContext.Version.V1_3);
+            X509Certificate[] chain = PemFiles.certificates(Part.CERTIFICATE, certificate);
+            clientTls = new LinkTlsConfig(
+                    List.of(PemFiles.certificates(Part.CLIENT_CA, ca)),
+                    List.of(chain),
+                    PemFiles.privateKey(key, chain[0].getPublicKey()),
+                    serverTls.versions());
+            mutualTls = managers(clientTls);
+        } catch (TlsFileException e) {
+            Option<Path> option = switch (e.part()) {
+                case CERTIFICATE -> ClusterConfigKeys.TLS_CERTIFICATE;
+                case KEY -> ListenerConfigKeys.TLS_KEY;
+                case CLIENT_CA -> ClusterConfigKeys.TLS_CA;
+            };
+            report(tls.location(option), "cluster.tls." + option.key(),
+                    "is '" + tls.get(option) + "': expected a valid PEM file (" + e.getMessage() + ")");
+        } catch (GeneralSecurityException | IOException e) {
+            report(tls.location(), "cluster.tls", "is invalid: " + e.getMessage());
+        }
+    }
+
+    private static ClusterOptions.MutualTls managers(LinkTlsConfig tls) throws GeneralSecurityException, IOException {
+        char[] password = {};
+        KeyStore identity = emptyKeyStore();
+        identity.setKeyEntry("node", tls.key(), password, tls.chain().toArray(X509Certificate[]::new));
+        KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+        keys.init(identity, password);
+        KeyStore issuers = emptyKeyStore();
+        for (X509Certificate issuer : tls.trusted()) {
+            issuers.setCertificateEntry("ca" + issuers.size(), issuer);
+        }
+        TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+        trust.init(issuers);
+        return new ClusterOptions.MutualTls(
+                (X509ExtendedKeyManager) keys.getKeyManagers()[0],
+                (X509ExtendedTrustManager) trust.getTrustManagers()[0]);
+    }
+
+    private static KeyStore emptyKeyStore() throws GeneralSecurityException, IOException {
+        KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
+        store.load(null, null);
+        return store;
+    }
+
+    private void report(ConfigLocation location, String key, String message) {
+        problems.add(ConfigProblem.of(location, key, key + " " + message));
+    }
+}

@@ -1,0 +1,88 @@
+package io.sluicemq.transport;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.Protocol;
+import io.sluicemq.api.ProtocolEngine;
+import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.Loop;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Forwards client connections to a cluster's leader, each over a connection of its own, without interpreting their
+ * bytes. Thread-safe.
+ */
+public final class ClientRelay implements Protocol {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ClientRelay.class);
+
+    /** The node that serves clients, with the address of its forward port. */
+    public record Leader(String node, LinkUrl url, LinkTlsConfig tls) {}
+
+    private final OutboundConnector connector;
+    private final List<Loop> loops;
+    /** By loop index; each set is confined to its loop. */
+    private final List<Set<RelayedConnection>> connections = new ArrayList<>();
+
+    private final LogRateLimiter failureLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private volatile Leader leader;
+
+    public ClientRelay(List<Loop> loops, OutboundConnector connector) {
+        this.loops = loops;
+        this.connector = connector;
+        loops.forEach(loop -> connections.add(new HashSet<>()));
+    }
+
+    /**
+     * Connects waiting clients to the leader, and closes those of an earlier leader, which may be unable to do so.
+     *
+     * @param next null if no leader is known; all clients are then closed unless that changes within five seconds
+     */
+    public void setLeader(Leader next) {
+        leader = next;
+        for (Loop loop : loops) {
+            loop.execute(() -> List.copyOf(connections.get(loop.index())).forEach(each -> each.follow(leader)));
+        }
+    }
+
+    @Override
+    public String name() {
+        return "relay";
+    }
+
+    @Override
+    public Match match(ByteBuf firstBytes) {
+        return Match.YES;
+    }
+
+    @Override
+    public ProtocolEngine open(TransportConnection client) {
+        Set<RelayedConnection> ofLoop = connections.get(client.loop().index());
+        RelayedConnection connection = new RelayedConnection(client, connector, ofLoop::remove, this::logTimeout);
+        ofLoop.add(connection);
+        connection.follow(leader);
+        return connection;
+    }
+
+    @Override
+    public byte[] protocolHeader() {
+        return new byte[0];
+    }
+
+    private void logTimeout(String reason) {
+        long count = failureLog.tryAcquire(System.nanoTime());
+        if (count > 0) {
+            LogEvent.CLIENT_FORWARDING_FAILED.log(LOG, "Cannot forward clients ({} closed): {}", count, reason);
+        }
+    }
+}

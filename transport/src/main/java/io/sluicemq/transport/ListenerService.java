@@ -1,0 +1,83 @@
+package io.sluicemq.transport;
+
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelException;
+import io.netty.channel.socket.DuplexChannel;
+import io.netty.handler.ssl.SslHandler;
+import io.sluicemq.api.Protocol;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Serves a {@link TcpListener}'s connections with one set of event loops and protocols. Thread-safe. */
+public final class ListenerService {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ListenerService.class);
+
+    private final NettyLoopGroup loops;
+    private final List<Protocol> protocols;
+    private final ListenerOptions options;
+    private final boolean relayed;
+    private final ListenerConnectionRegistry connections;
+    /** Confined to the accepting loop. */
+    private int next;
+
+    ListenerService(NettyLoopGroup loops, List<Protocol> protocols, ListenerOptions options, boolean relayed) {
+        if (protocols.isEmpty()) {
+            throw new IllegalArgumentException("a listener requires at least one protocol");
+        }
+        this.loops = loops;
+        this.protocols = List.copyOf(protocols);
+        this.options = options;
+        this.relayed = relayed;
+        this.connections = new ListenerConnectionRegistry(loops.all(), options);
+    }
+
+    /** Closes this service's connections as {@link TcpListener#stop} does, but leaves the port open. */
+    public CompletableFuture<Void> stop(String reason, Duration timeout) {
+        return connections.stop(reason, timeout);
+    }
+
+    ListenerConnectionRegistry connections() {
+        return connections;
+    }
+
+    /** Assigns a socket to the next event loop. {@code tls} is null for plain TCP. */
+    void accept(DuplexChannel accepted, TlsServerContext tls) {
+        if (!connections.admit(accepted.localAddress(), accepted.remoteAddress())) {
+            accepted.unsafe().closeForcibly();
+            return;
+        }
+        NettyLoop loop = loops.loop(next);
+        next = (next + 1) % loops.size();
+        try {
+            loops.configure(accepted, options);
+        } catch (ChannelException e) { // the peer may be gone already
+            discard(accepted, e);
+            return;
+        }
+        SslHandler handler = tls == null ? null : tls.handler(loops.allocator());
+        if (handler != null) {
+            accepted.pipeline().addLast(handler);
+        }
+        NettyConnection connection = new NettyConnection(
+                loop, loop.coalescer(), accepted, handler, protocols, options, connections, loop.failures());
+        if (relayed) {
+            connection.expectRelayHeader();
+        }
+        accepted.pipeline().addLast(connection);
+        loop.eventLoop().register(accepted).addListener(registered -> {
+            if (!registered.isSuccess()) {
+                discard(accepted, registered.cause());
+            }
+        });
+    }
+
+    private void discard(Channel accepted, Throwable cause) {
+        LOG.debug("Failed to set up an accepted connection: {}", cause.toString());
+        accepted.unsafe().closeForcibly();
+        connections.onSetupFailed();
+    }
+}

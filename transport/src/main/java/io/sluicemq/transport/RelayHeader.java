@@ -1,0 +1,66 @@
+package io.sluicemq.transport;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.sluicemq.api.Authenticator;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import javax.security.auth.x500.X500Principal;
+
+/**
+ * Identifies a relayed client to the leader, which responds with {@link #ACCEPTED}. The encoding is {@code SMR1}, a
+ * 32-bit length, the loopback flag, and three length-prefixed fields: connection name, address and certificate subject.
+ *
+ * @param connection the name of the client's connection to the follower
+ */
+record RelayHeader(String connection, Authenticator.Peer client) {
+
+    static final byte ACCEPTED = 6;
+
+    private static final int MAGIC = 0x534d5231;
+    private static final int PREFIX_BYTES = 2 * Integer.BYTES;
+    private static final int MAX_BYTES = 64 * 1024;
+
+    void write(ByteBuf out) {
+        out.writeInt(MAGIC).writeInt(0);
+        int start = out.writerIndex();
+        out.writeBoolean(client.loopback());
+        writeField(out, connection.getBytes(StandardCharsets.UTF_8));
+        writeField(out, client.address().getBytes(StandardCharsets.UTF_8));
+        writeField(out, client.certificate() == null ? new byte[0] : client.certificate().getEncoded());
+        out.setInt(start - Integer.BYTES, out.writerIndex() - start);
+    }
+
+    private static void writeField(ByteBuf out, byte[] field) {
+        out.writeInt(field.length).writeBytes(field);
+    }
+
+    /** Returns null, and consumes nothing, if the header is incomplete. */
+    static RelayHeader read(ByteBuf in) throws IOException {
+        if (in.readableBytes() < PREFIX_BYTES) {
+            return null;
+        }
+        int length = in.getInt(in.readerIndex() + Integer.BYTES);
+        if (in.getInt(in.readerIndex()) != MAGIC || length < 0 || length > MAX_BYTES) {
+            throw new IOException("the peer is not a cluster node");
+        }
+        if (in.readableBytes() < PREFIX_BYTES + length) {
+            return null;
+        }
+        ByteBuf fields = in.skipBytes(PREFIX_BYTES).readSlice(length);
+        try {
+            boolean loopback = fields.readBoolean();
+            String connection = readField(fields).toString(StandardCharsets.UTF_8);
+            String address = readField(fields).toString(StandardCharsets.UTF_8);
+            ByteBuf subject = readField(fields);
+            X500Principal certificate = subject.isReadable() ? new X500Principal(ByteBufUtil.getBytes(subject)) : null;
+            return new RelayHeader(connection, new Authenticator.Peer(address, loopback, certificate));
+        } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
+            throw new IOException("malformed field", e);
+        }
+    }
+
+    private static ByteBuf readField(ByteBuf in) {
+        return in.readSlice(in.readInt());
+    }
+}

@@ -1,0 +1,206 @@
+package io.sluicemq.transport;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.ProtocolEngine;
+import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.option.HostPort;
+import java.util.Objects;
+import java.util.function.Consumer;
+
+/**
+ * One client of a {@link ClientRelay}. Each side is read only while the other is writable. The client's input is left
+ * unread until a leader accepts the {@link RelayHeader}, so a client that connects during a failover reaches the next
+ * leader.
+ */
+@LoopOwned
+final class RelayedConnection implements ProtocolEngine {
+
+    private final TransportConnection client;
+    private final OutboundConnector connector;
+    private final Consumer<RelayedConnection> onClosed;
+    private final Consumer<String> onTimeout;
+
+    /** The current connection or attempt, or null. */
+    private Upstream upstream;
+
+    private boolean accepted;
+    /** Null unless the client is waiting for a leader. */
+    private Loop.Timer timeout;
+
+    private String waitReason;
+
+    RelayedConnection(
+            TransportConnection client,
+            OutboundConnector connector,
+            Consumer<RelayedConnection> onClosed,
+            Consumer<String> onTimeout) {
+        this.client = client;
+        this.connector = connector;
+        this.onClosed = onClosed;
+        this.onTimeout = onTimeout;
+    }
+
+    /** @param leader null if none is known */
+    void follow(ClientRelay.Leader leader) {
+        if (leader == null) {
+            startWaiting("the cluster has no leader");
+        } else if (!accepted) {
+            closeUpstream();
+            upstream = new Upstream(leader);
+            upstream.awaitLeader("no response");
+            connector.connect(leader.url(), leader.tls(), client.loop(), upstream);
+        } else if (upstream.leader.node().equals(leader.node())) {
+            stopWaiting();
+        } else {
+            close();
+        }
+    }
+
+    private void startWaiting(String reason) {
+        waitReason = reason;
+        if (timeout == null) {
+            timeout = client.loop().schedule(TcpListener.MAX_WAIT.toNanos(), () -> {
+                onTimeout.accept(waitReason);
+                close();
+            });
+        }
+    }
+
+    private void stopWaiting() {
+        if (timeout != null) {
+            timeout.cancel();
+            timeout = null;
+        }
+    }
+
+    private void closeUpstream() {
+        if (upstream != null && upstream.transport != null) {
+            upstream.transport.close();
+        }
+        upstream = null;
+        accepted = false;
+    }
+
+    private void close() {
+        onClosed.accept(this);
+        stopWaiting();
+        closeUpstream();
+        client.close();
+    }
+
+    private static void copy(ByteBuf bytes, TransportConnection from, TransportConnection to) {
+        to.out().writeBytes(bytes);
+        if (!to.isWritable()) {
+            from.pauseReading();
+        }
+    }
+
+    @Override
+    public void input(ByteBuf in) {
+        if (accepted) {
+            copy(in, client, upstream.transport);
+        } else {
+            client.pauseReading();
+        }
+    }
+
+    @Override
+    public void writabilityChanged() {
+        flushed();
+    }
+
+    @Override
+    public void flushed() {
+        if (accepted && client.isWritable()) {
+            upstream.transport.resumeReading();
+        }
+    }
+
+    @Override
+    public void closed() {
+        close();
+    }
+
+    @Override
+    public void shutdown(String reason) {
+        close();
+    }
+
+    /** The connection to one leader. */
+    private final class Upstream implements OutboundConnector.ConnectHandler, ProtocolEngine {
+
+        private final ClientRelay.Leader leader;
+        private TransportConnection transport;
+
+        Upstream(ClientRelay.Leader leader) {
+            this.leader = leader;
+        }
+
+        void awaitLeader(String problem) {
+            if (upstream == this) {
+                startWaiting("leader " + leader.node() + " at "
+                        + new HostPort(leader.url().host(), leader.url().port()) + ": " + problem);
+            }
+        }
+
+        @Override
+        public ProtocolEngine onConnected(TransportConnection connected) {
+            transport = connected;
+            if (upstream == this) {
+                new RelayHeader(client.name(), client.peer()).write(transport.out());
+            } else {
+                transport.abort();
+            }
+            return this;
+        }
+
+        @Override
+        public void onConnectFailed(String reason) {
+            awaitLeader(reason);
+        }
+
+        @Override
+        public void input(ByteBuf in) {
+            if (accepted) {
+                copy(in, transport, client);
+            } else if (in.readByte() == RelayHeader.ACCEPTED) {
+                accepted = true;
+                stopWaiting();
+                client.authenticated(); // the leader now enforces the limits on logins
+                client.resumeReading();
+            } else {
+                awaitLeader("the port is not a forward port");
+                closeUpstream();
+            }
+        }
+
+        @Override
+        public void writabilityChanged() {
+            flushed();
+        }
+
+        @Override
+        public void flushed() {
+            if (accepted && transport.isWritable()) {
+                client.resumeReading();
+            }
+        }
+
+        @Override
+        public void closed() {
+            if (upstream == this && accepted) {
+                close();
+            } else {
+                awaitLeader(Objects.requireNonNullElse(transport.failure(), "connection closed"));
+            }
+        }
+
+        @Override
+        public void shutdown(String reason) {
+            close();
+        }
+    }
+}
