@@ -302,6 +302,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
             }
             case ChannelMethod.BasicRecoverAsync m -> consumeHandler.recover(m.id(), m.requeue());
             case ChannelMethod.BasicRecover m -> consumeHandler.recover(m.id(), m.requeue());
+            case ChannelMethod.BasicRecoverSync m -> consumeHandler.recover(m.id(), m.requeue());
             case ChannelMethod.ConfirmSelect m -> selectConfirms(m);
             case ChannelMethod.TxSelect m -> selectTransactions(m);
             case ChannelMethod.TxCommit m -> commit(m);
@@ -310,7 +311,8 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
     }
 
     private void selectConfirms(ChannelMethod.ConfirmSelect method) {
-        if (transaction != null) {
+        // In a Qpid transaction, a confirm reports only whether the message could be routed.
+        if (transaction != null && !connection.peer().qpidJms()) {
             fail(ReplyCode.PRECONDITION_FAILED, method.id(), "cannot switch from tx to confirm mode");
             return;
         }

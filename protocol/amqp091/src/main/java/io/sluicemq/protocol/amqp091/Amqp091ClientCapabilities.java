@@ -8,15 +8,16 @@ import java.util.Map;
  *
  * @param product the product name and version; empty if unknown
  * @param connectionName the application's name for the connection; empty if none
+ * @param clientId the JMS client ID of a Qpid client; empty if none
  * @param capabilities RabbitMQ's capabilities table
  * @param qpidJms whether the client is Qpid JMS for AMQP 0-x, which uses absolute expirations and channel-wide qos
  * @param supportsFlow whether the client is known to stop publishing on channel.flow
  */
 record Amqp091ClientCapabilities(
-        String product, String connectionName, Map<?, ?> capabilities, boolean qpidJms, boolean supportsFlow) {
+        String product, String connectionName, String clientId, Map<?, ?> capabilities, boolean qpidJms, boolean supportsFlow) {
 
     /** Used until connection.start-ok has been received. */
-    static final Amqp091ClientCapabilities UNKNOWN = new Amqp091ClientCapabilities("", "", Map.of(), false, false);
+    static final Amqp091ClientCapabilities UNKNOWN = new Amqp091ClientCapabilities("", "", "", Map.of(), false, false);
 
     static Amqp091ClientCapabilities of(Map<String, Object> properties) {
         String product = text(properties, "product");
@@ -30,6 +31,7 @@ record Amqp091ClientCapabilities(
         return new Amqp091ClientCapabilities(
                 version.isEmpty() ? product : product + " " + version,
                 text(properties, "connection_name"),
+                text(properties, "instance"),
                 capabilities,
                 qpid,
                 qpid || rabbit);
@@ -49,5 +51,10 @@ record Amqp091ClientCapabilities(
 
     boolean supports(String capability) {
         return Boolean.TRUE.equals(capabilities.get(capability));
+    }
+
+    /** Whether Qpid JMS would give this name to the queue of one of its durable subscriptions. */
+    boolean isOwnSubscription(String queue) {
+        return qpidJms && !clientId.isEmpty() && queue.startsWith(clientId + ":");
     }
 }

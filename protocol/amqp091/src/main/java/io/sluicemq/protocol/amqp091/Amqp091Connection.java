@@ -21,6 +21,7 @@ import io.sluicemq.protocol.amqp091.codec.ProtocolFaultException;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.amqp091.codec.ShortStringCache;
+import io.sluicemq.protocol.amqp091.codec.WireVersion;
 import io.sluicemq.protocol.common.connection.ConnectionLimits;
 import io.sluicemq.protocol.common.connection.ConnectionLogger;
 import io.sluicemq.protocol.common.connection.LoginSequence;
@@ -72,6 +73,14 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
 
     String virtualHost() {
         return session().virtualHost();
+    }
+
+    WireVersion version() {
+        return decoder.version();
+    }
+
+    void version(WireVersion negotiated) {
+        decoder.version(negotiated);
     }
 
     Amqp091Options options() {
@@ -154,7 +163,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
             case CLOSING_BY_BROKER -> {
                 switch (method) {
                     case ConnectionMethod.CloseOk m -> close();
-                    case ConnectionMethod.Close m -> FrameEncoder.connectionCloseOk(out());
+                    case ConnectionMethod.Close m -> FrameEncoder.connectionCloseOk(out(), version());
                     default -> {}
                 }
             }
@@ -252,7 +261,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
             channels = Arrays.copyOf(channels, Math.min(channelMax + 1, Math.max(number + 1, channels.length * 2)));
         }
         channels[number] = new Amqp091Channel(this, number);
-        FrameEncoder.channelOpenOk(out(), number);
+        FrameEncoder.channelOpenOk(out(), version(), number);
     }
 
     /** A frame on an unopened channel is a connection error (spec §4.2.3), unless the connection is closing. */
@@ -345,7 +354,8 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
     /** Sends connection.blocked and connection.unblocked (RabbitMQ extension). */
     @Override
     protected void onBlockedChanged(String reason) {
-        if (!peer().supports("connection.blocked")) {
+        // In AMQP 0-8 these method IDs mean connection.close.
+        if (!peer().supports("connection.blocked") || version() == WireVersion.AMQP_0_8) {
             return;
         }
         if (reason == null) {
@@ -386,7 +396,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
     /** Sends connection.close, and waits for close-ok only if the client is authenticated and framing is intact. */
     private void closeWith(ProtocolFault fault) {
         FrameEncoder.connectionClose(
-                out(), fault.code().code(), Amqp091ErrorMapper.replyText(fault),
+                out(), version(), fault.code().code(), Amqp091ErrorMapper.replyText(fault),
                 fault.classId() << 16 | fault.methodId());
         if (fault.streamLost() || handshake.user() == null) {
             close();
@@ -403,7 +413,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
 
     @Override
     protected void sendCloseResponse() {
-        FrameEncoder.connectionCloseOk(out());
+        FrameEncoder.connectionCloseOk(out(), version());
     }
 
     /** Completes a client-initiated channel close. */

@@ -13,6 +13,7 @@ import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.ProtocolFault;
 import io.sluicemq.protocol.amqp091.codec.ProtocolHeader;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
+import io.sluicemq.protocol.amqp091.codec.WireVersion;
 import io.sluicemq.protocol.common.connection.LoginSequence;
 import java.util.Locale;
 
@@ -68,11 +69,12 @@ final class Amqp091Handshake {
     void header(ByteBuf in) {
         switch (ProtocolHeader.examine(in)) {
             case NEED_MORE -> {}
-            case AMQP_0_9_1 -> {
+            case SUPPORTED -> {
+                connection.version(WireVersion.of(ProtocolHeader.version(in)));
                 in.skipBytes(ProtocolHeader.LENGTH);
                 step = Step.STARTING;
                 FrameEncoder.connectionStart(
-                        connection.out(),
+                        connection.out(), connection.version(),
                         ServerProperties.of(options.version()),
                         String.join(" ", login.mechanisms()),
                         "en_US");
@@ -158,7 +160,7 @@ final class Amqp091Handshake {
         String name =
                 peer.connectionName().isEmpty() ? transport.name() : transport.name() + " " + peer.connectionName();
         Broker.SessionSpec spec = new Broker.SessionSpec(
-                method.virtualHost(), login.user(), name, Amqp091Protocol.NAME, peer.product(), connection);
+                method.virtualHost(), login.user(), name, connection.version().label(), peer.product(), connection);
         login.connect(spec, connection::onOpened, error -> connection.fail(openFault(error)));
     }
 

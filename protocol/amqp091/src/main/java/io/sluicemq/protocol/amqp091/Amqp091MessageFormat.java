@@ -11,6 +11,7 @@ import io.sluicemq.protocol.amqp091.codec.BasicProperty;
 import io.sluicemq.protocol.amqp091.codec.ProtocolFaultException;
 import io.sluicemq.protocol.amqp091.conversion.Amqp091ToPortableConverter;
 import io.sluicemq.protocol.amqp091.conversion.PortableToAmqp091Converter;
+import io.sluicemq.protocol.amqp091.conversion.QpidProperties;
 import java.math.BigDecimal;
 import java.time.Instant;
 import java.util.List;
@@ -104,5 +105,10 @@ public final class Amqp091MessageFormat implements MessageFormat {
     @Override
     public PortableMessage toPortable(Message message) {
         return Amqp091ToPortableConverter.of(message);
+    }
+
+    @Override
+    public String group(Message message) {
+        return QpidProperties.group(BasicProperties.of(message.header()));
     }
 }

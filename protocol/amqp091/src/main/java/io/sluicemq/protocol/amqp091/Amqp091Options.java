@@ -1,6 +1,8 @@
 package io.sluicemq.protocol.amqp091;
 
+import io.sluicemq.api.MessageFilter;
 import java.time.Duration;
+import java.util.function.Function;
 
 /**
  * Limits and timeouts of AMQP 0-9-1 connections.
@@ -17,6 +19,7 @@ import java.time.Duration;
  *     publishes of a client that does not support channel.flow
  * @param handshakeFrameMax the maximum frame size before tuning, in bytes; at least 4096, which a token or the client
  *     properties can exceed
+ * @param selectors parses a selector; throws {@link IllegalArgumentException} for an invalid one
  */
 public record Amqp091Options(
         String version,
@@ -28,7 +31,8 @@ public record Amqp091Options(
         long maxMessageBytes,
         int maxConsumersPerChannel,
         int maxParkedBytes,
-        int handshakeFrameMax) {
+        int handshakeFrameMax,
+        Function<String, MessageFilter> selectors) {
 
     private static final int MIN_FRAME_MAX = 4096;
 
@@ -63,18 +67,21 @@ public record Amqp091Options(
                 128L << 20,
                 10_000,
                 256 * 1024,
-                16 * 1024);
+                16 * 1024,
+                _ -> {
+                    throw new IllegalArgumentException("selectors are not enabled on this broker");
+                });
     }
 
     public Amqp091Options withHeartbeatSeconds(int seconds) {
         return new Amqp091Options(version, channelMax, frameMax, seconds, handshakeTimeout, closeTimeout,
                 maxMessageBytes,
-                maxConsumersPerChannel, maxParkedBytes, handshakeFrameMax);
+                maxConsumersPerChannel, maxParkedBytes, handshakeFrameMax, selectors);
     }
 
     public Amqp091Options withMaxMessageBytes(long bytes) {
         return new Amqp091Options(version, channelMax, frameMax, heartbeatSeconds, handshakeTimeout, closeTimeout,
                 bytes,
-                maxConsumersPerChannel, maxParkedBytes, handshakeFrameMax);
+                maxConsumersPerChannel, maxParkedBytes, handshakeFrameMax, selectors);
     }
 }

@@ -10,7 +10,7 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.protocol.amqp091.codec.ProtocolHeader;
 import java.util.concurrent.TimeUnit;
 
-/** The AMQP 0-9-1 protocol with RabbitMQ's extensions. May be called from any event loop. */
+/** AMQP 0-9-1 with RabbitMQ's and Qpid's extensions, 0-9 and 0-8. May be called from any event loop. */
 public final class Amqp091Protocol implements Protocol {
 
     /** The protocol name used in the management API and in logs. */
@@ -38,7 +38,7 @@ public final class Amqp091Protocol implements Protocol {
     @Override
     public Match match(ByteBuf firstBytes) {
         return switch (ProtocolHeader.examine(firstBytes)) {
-            case AMQP_0_9_1 -> Match.YES;
+            case SUPPORTED -> Match.YES;
             case NEED_MORE -> Match.NEED_MORE;
             case OTHER_VERSION, NOT_AMQP -> Match.NO;
         };

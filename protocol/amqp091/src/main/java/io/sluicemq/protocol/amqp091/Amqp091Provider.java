@@ -28,7 +28,8 @@ public final class Amqp091Provider implements ProtocolProvider {
                 settings.maxMessageBytes(),
                 defaults.maxConsumersPerChannel(),
                 defaults.maxParkedBytes(),
-                defaults.handshakeFrameMax());
+                defaults.handshakeFrameMax(),
+                settings.selectors());
         return new Amqp091Protocol(context.broker(), context.authenticator(), options);
     }
 }

@@ -1,6 +1,8 @@
 package io.sluicemq.protocol.amqp091;
 
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.ConsumerSpec.CreditMode;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
@@ -14,6 +16,7 @@ import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
+import io.sluicemq.protocol.amqp091.codec.WireVersion;
 import io.sluicemq.protocol.common.connection.OutputScheduler;
 import io.sluicemq.protocol.common.consumer.SessionTransaction;
 import io.sluicemq.protocol.common.consumer.UnackedDeliveries;
@@ -46,7 +49,7 @@ final class ChannelConsumeHandler {
     private int prefetch;
     private long lastDeliveryTag;
     private long lastConsumerNumber;
-    /** Tags up to this one may have been revoked from a slow consumer; the client can still acknowledge them. */
+    /** Tags up to this one may be browsed or revoked from a slow consumer; the client may acknowledge them. */
     private long maxRevokedTag;
 
     ChannelConsumeHandler(Amqp091Channel channel, Amqp091Connection connection) {
@@ -122,14 +125,15 @@ final class ChannelConsumeHandler {
     private void subscribe(ChannelMethod.BasicConsume method, String queue, ShortString tag) {
         ConsumerArguments arguments;
         try {
-            arguments = ConsumerArguments.of(method.arguments());
+            arguments = ConsumerArguments.of(method.arguments(), connection.options().selectors());
         } catch (ConsumerArguments.InvalidArgumentException e) {
-            channel.fail(e.code(), MethodId.BASIC_CONSUME, e.getMessage());
+            precondition(MethodId.BASIC_CONSUME, e.getMessage());
             return;
         }
-        boolean settled = method.noAck();
-        ChannelConsumer consumer =
-                new ChannelConsumer(this, tag, !settled && (limiter.limited() || connection.peer().qpidJms()));
+        boolean settled = method.noAck() || arguments.browse();
+        boolean shared = !settled && (limiter.limited() || connection.peer().qpidJms());
+        CreditMode credit = arguments.autoClose() ? CreditMode.LIMIT : shared ? CreditMode.SHARED : CreditMode.NONE;
+        ChannelConsumer consumer = new ChannelConsumer(this, tag, credit, arguments.browse());
         ConsumerSpec spec = new ConsumerSpec(
                 queue,
                 tag.value(),
@@ -137,8 +141,10 @@ final class ChannelConsumeHandler {
                 method.exclusive(),
                 method.noLocal() || arguments.noLocal(),
                 settled ? 0 : prefetch,
-                consumer.sharedCredit(),
+                credit,
                 arguments.priority(),
+                arguments.browse(),
+                arguments.selector(),
                 method.arguments());
         consumers.put(tag.value(), consumer);
         connection
@@ -165,6 +171,25 @@ final class ChannelConsumeHandler {
                     connection.out(), channel.number(), consumer.tag().value());
         }
         limiter.dispatch();
+    }
+
+    /** Delivers the queue's messages, then ends the browser with an unsolicited basic.cancel-ok (Qpid extension). */
+    void browseToEnd(ChannelConsumer browser) {
+        // The caller iterates over the consumers, and a queue on this loop would call back immediately.
+        connection.loop().execute(() -> {
+            if (!browser.ended()) {
+                browser.handle().limit(Long.MAX_VALUE);
+                browser.handle().drain(Callback.always(() -> connection.loop().execute(() -> endBrowser(browser))));
+            }
+        });
+    }
+
+    private void endBrowser(ChannelConsumer browser) {
+        if (!browser.ended() && channel.isOpen()) {
+            end(browser);
+            FrameEncoder.basicCancelOk(connection.out(), channel.number(), browser.tag().value());
+            cancelAtRelease(browser);
+        }
     }
 
     void cancel(ChannelMethod.BasicCancel method) {
@@ -198,6 +223,9 @@ final class ChannelConsumeHandler {
         end(consumer);
         if (channel.isOpen()) {
             notifyCancelled(consumer.tag());
+            if (consumer.browses() && connection.peer().qpidJms()) {
+                FrameEncoder.basicCancelOk(connection.out(), channel.number(), consumer.tag().value());
+            }
         }
     }
 
@@ -380,6 +408,8 @@ final class ChannelConsumeHandler {
             if (consumer != null) {
                 limiter.onSent();
             }
+        } else if (consumer != null && consumer.browses()) {
+            maxRevokedTag = deliveryTag;
         }
         FrameEncoder.basicDeliver(
                 connection.out(),
@@ -569,6 +599,9 @@ final class ChannelConsumeHandler {
     void recover(int method, boolean requeues) {
         if (method == MethodId.BASIC_RECOVER) {
             FrameEncoder.basicRecoverOk(connection.out(), channel.number());
+        } else if (method == MethodId.BASIC_RECOVER_SYNC
+                || connection.version() == WireVersion.AMQP_0_8 && connection.peer().qpidJms()) {
+            FrameEncoder.basicRecoverSyncOk(connection.out(), channel.number());
         }
         unacked.removeUpTo(lastDeliveryTag, requeues ? requeue : resend);
         limiter.dispatch();

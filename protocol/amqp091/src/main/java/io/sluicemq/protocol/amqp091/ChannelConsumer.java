@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.ConsumerSpec.CreditMode;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.DeliveryConstraint;
@@ -14,19 +15,22 @@ final class ChannelConsumer implements ConsumerTarget {
 
     private final ChannelConsumeHandler consumeHandler;
     private final ShortString tag;
-    private final boolean sharedCredit;
+    private final CreditMode credit;
+    private final boolean browses;
+    private boolean draining;
     private ConsumerHandle handle;
     private boolean ended;
     private ConsumerHandle.PauseReason paused = ConsumerHandle.PauseReason.NONE;
     private int granted;
     private final OutputScheduler.Window window;
 
-    /** @param sharedCredit whether each delivery needs credit from the channel-wide prefetch limit */
-    ChannelConsumer(ChannelConsumeHandler consumeHandler, ShortString tag, boolean sharedCredit) {
+    /** @param credit {@code SHARED} under the channel-wide prefetch limit; {@code LIMIT} for an auto-close browser */
+    ChannelConsumer(ChannelConsumeHandler consumeHandler, ShortString tag, CreditMode credit, boolean browses) {
         this.consumeHandler = consumeHandler;
         this.tag = tag;
         this.window = consumeHandler.output().newWindow(this::onWritten);
-        this.sharedCredit = sharedCredit;
+        this.credit = credit;
+        this.browses = browses;
     }
 
     ShortString tag() {
@@ -34,7 +38,11 @@ final class ChannelConsumer implements ConsumerTarget {
     }
 
     boolean sharedCredit() {
-        return sharedCredit;
+        return credit == CreditMode.SHARED;
+    }
+
+    boolean browses() {
+        return browses;
     }
 
     void onSubscribed(ConsumerHandle accepted) {
@@ -74,7 +82,13 @@ final class ChannelConsumer implements ConsumerTarget {
     }
 
     void pause(ConsumerHandle.PauseReason wanted) {
-        if (paused != wanted && handle != null) {
+        if (credit == CreditMode.LIMIT) {
+            // Pausing would end the drain early. After the start, the byte window bounds what the limiter holds back.
+            if (!draining && handle != null && wanted != ConsumerHandle.PauseReason.REQUESTED) {
+                draining = true;
+                consumeHandler.browseToEnd(this);
+            }
+        } else if (paused != wanted && handle != null) {
             paused = wanted;
             handle.pause(wanted);
         }

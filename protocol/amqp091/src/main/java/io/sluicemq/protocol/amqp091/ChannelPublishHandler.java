@@ -182,6 +182,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         if (!metadata.bccKeys().isEmpty()) {
             message.hiddenKeys(metadata.bccKeys());
         }
+        message.group(metadata.group()).notBefore(metadata.notBeforeMillis());
         publish(message);
     }
 
@@ -193,7 +194,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
                         if (open) {
                             send(message);
                         } else {
-                            confirmImmediately();
+                            confirmImmediately(0);
                             writeReturn(message);
                         }
                     }));
@@ -206,11 +207,16 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         return message.exchange().isEmpty() && message.routingKey().startsWith(BrokerSession.ReplyAddress.PREFIX);
     }
 
-    /** Confirms a publish that was not routed to any queue. */
-    private void confirmImmediately() {
+    /** Confirms a publish that has nothing to wait for. */
+    private void confirmImmediately(int queues) {
         if (confirms != null) {
-            new PublishCompletion(this, confirms.nextSequence()).seal();
+            resolved(confirms.nextSequence(), !failsAsUnroutable(queues));
         }
+    }
+
+    /** RabbitMQ acknowledges a returned message. Qpid rejects it, which makes a synchronous send throw. */
+    private boolean failsAsUnroutable(int queues) {
+        return queues == 0 && mandatory && connection.peer().qpidJms();
     }
 
     private void send(Message message) {
@@ -219,9 +225,11 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         if (transaction != null) {
             producer.onPublished(message);
             queues = transaction.publish(message);
+            confirmImmediately(queues);
         } else if (confirms != null) {
             PublishCompletion completion = new PublishCompletion(this, confirms.nextSequence());
             queues = producer.publish(message, completion);
+            completion.unroutable = failsAsUnroutable(queues);
             completion.seal();
         } else {
             queues = producer.publish(message, null);
@@ -323,6 +331,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
 
         private final ChannelPublishHandler publishHandler;
         private final long sequence;
+        private boolean unroutable;
 
         PublishCompletion(ChannelPublishHandler publishHandler, long sequence) {
             super(publishHandler.connection.loop());
@@ -332,7 +341,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
 
         @Override
         protected void complete(BrokerError error) {
-            publishHandler.resolved(sequence, error == null);
+            publishHandler.resolved(sequence, error == null && !unroutable);
         }
     }
 }

@@ -10,6 +10,7 @@ import io.sluicemq.protocol.amqp091.codec.ChannelMethod;
 import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
+import java.util.function.Consumer;
 
 /**
  * Handles a channel's exchange and queue methods. Adds the AMQP 0-9-1 rules to the broker's checks: {@code amq.} names
@@ -190,7 +191,13 @@ final class ChannelTopologyHandler {
                 method.exclusive() && !subscription,
                 method.autoDelete(),
                 method.arguments());
-        session().declareQueue(spec, channel.request(MethodId.QUEUE_DECLARE, status -> declared(status, method)));
+        Consumer<QueueStatus> done = status -> declared(status, method);
+        session().declareQueue(
+                spec, channel.request(method.id(), done).onFailure(error -> qpid().onDeclareFailed(spec, error, done)));
+    }
+
+    private QpidRedeclarations qpid() {
+        return new QpidRedeclarations(channel, connection);
     }
 
     private void declared(QueueStatus status, ChannelMethod.QueueDeclare method) {
@@ -223,11 +230,13 @@ final class ChannelTopologyHandler {
             return;
         }
         String key = resolveKey(method.queue(), queue, method.routingKey());
-        bind(new BindingSpec(method.exchange(), queue, false, key, method.arguments()), MethodId.QUEUE_BIND, () -> {
+        BindingSpec binding = new BindingSpec(method.exchange(), queue, false, key, method.arguments());
+        Runnable done = () -> {
             if (!method.noWait()) {
                 FrameEncoder.queueBindOk(connection.out(), channel.number());
             }
-        });
+        };
+        qpid().beforeBind(binding, () -> bind(binding, MethodId.QUEUE_BIND, done));
     }
 
     void unbindQueue(ChannelMethod.QueueUnbind method) {

@@ -1,9 +1,10 @@
 package io.sluicemq.protocol.amqp091;
 
+import io.sluicemq.api.MessageFilter;
 import io.sluicemq.protocol.amqp091.codec.FieldTable;
-import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.function.Function;
 
 /**
  * The basic.consume arguments interpreted here: RabbitMQ's {@code x-priority} and those sent by Qpid JMS. Other
@@ -11,28 +12,39 @@ import java.util.OptionalLong;
  *
  * @param priority the consumer priority; 0 by default
  * @param noLocal whether {@code x-qpid-no-local}, the equivalent of the no-local bit, is set
+ * @param selector the parsed {@code x-filter-jms-selector}, or null
+ * @param browse whether {@code x-filter-no-consume} is set
+ * @param autoClose whether the browser ends at the end of the queue ({@code x-filter-auto-close})
  */
-record ConsumerArguments(int priority, boolean noLocal) {
+record ConsumerArguments(int priority, boolean noLocal, MessageFilter selector, boolean browse, boolean autoClose) {
 
     private static final String PRIORITY = "x-priority";
-    private static final String SELECTOR = "x-filter-jms-selector";
+    static final String SELECTOR = "x-filter-jms-selector";
     private static final String BROWSE = "x-filter-no-consume";
+    private static final String AUTO_CLOSE = "x-filter-auto-close";
     private static final String NO_LOCAL = "x-qpid-no-local";
 
     /** @throws InvalidArgumentException if a value is invalid or requests an unsupported feature */
-    static ConsumerArguments of(Map<String, Object> arguments) {
-        if (arguments.isEmpty()) {
-            return new ConsumerArguments(0, false);
+    static ConsumerArguments of(Map<String, Object> arguments, Function<String, MessageFilter> selectors) {
+        boolean browse = isSet(arguments, BROWSE);
+        boolean autoClose = isSet(arguments, AUTO_CLOSE);
+        if (autoClose && !browse) {
+            throw new InvalidArgumentException(AUTO_CLOSE, "requires " + BROWSE);
         }
-        if (arguments.get(SELECTOR) instanceof String selector && !selector.isBlank()) {
-            throw new InvalidArgumentException(
-                    ReplyCode.NOT_IMPLEMENTED, SELECTOR + " '" + selector + "': selectors require AMQP 1.0");
+        MessageFilter selector = selector(arguments.get(SELECTOR), selectors);
+        return new ConsumerArguments(priority(arguments), isSet(arguments, NO_LOCAL), selector, browse, autoClose);
+    }
+
+    private static MessageFilter selector(Object value, Function<String, MessageFilter> selectors) {
+        try {
+            return switch (value) {
+                case null -> null;
+                case String text -> text.isBlank() ? null : selectors.apply(text);
+                default -> throw new InvalidArgumentException(SELECTOR, "expected a string, got '" + value + "'");
+            };
+        } catch (IllegalArgumentException e) {
+            throw new InvalidArgumentException(SELECTOR, e.getMessage());
         }
-        if (isSet(arguments, BROWSE)) {
-            throw new InvalidArgumentException(ReplyCode.NOT_IMPLEMENTED,
-                    BROWSE + ": browsing a queue requires AMQP 1.0");
-        }
-        return new ConsumerArguments(priority(arguments), isSet(arguments, NO_LOCAL));
     }
 
     private static int priority(Map<String, Object> arguments) {
@@ -41,9 +53,7 @@ record ConsumerArguments(int priority, boolean noLocal) {
         }
         OptionalLong priority = FieldTable.integer(arguments.get(PRIORITY));
         if (priority.isEmpty() || priority.getAsLong() != (int) priority.getAsLong()) {
-            throw new InvalidArgumentException(
-                    ReplyCode.PRECONDITION_FAILED,
-                    "invalid arg '" + PRIORITY + "': '" + arguments.get(PRIORITY) + "' is not a 32-bit integer");
+            throw new InvalidArgumentException(PRIORITY, "'" + arguments.get(PRIORITY) + "' is not a 32-bit integer");
         }
         return (int) priority.getAsLong();
     }
@@ -64,15 +74,8 @@ record ConsumerArguments(int priority, boolean noLocal) {
     static final class InvalidArgumentException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        private final ReplyCode code;
-
-        InvalidArgumentException(ReplyCode code, String message) {
-            super(message, null, false, false);
-            this.code = code;
-        }
-
-        ReplyCode code() {
-            return code;
+        InvalidArgumentException(String argument, String reason) {
+            super("invalid arg '" + argument + "': " + reason, null, false, false);
         }
     }
 }

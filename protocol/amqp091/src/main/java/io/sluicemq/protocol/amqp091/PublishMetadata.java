@@ -4,6 +4,7 @@ import io.sluicemq.api.Message;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
+import io.sluicemq.protocol.amqp091.conversion.QpidProperties;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -15,6 +16,8 @@ import java.util.List;
  * @param ttlMillis the time-to-live or {@link Message#NO_TTL}; unused if {@code expiresAtMillis} is set
  * @param expiresAtMillis the absolute expiry time in epoch milliseconds, or 0
  * @param directReplyTo whether reply-to names the direct reply-to pseudo-queue
+ * @param group the message group, or null
+ * @param notBeforeMillis the delivery time in epoch milliseconds, or 0
  * @param error the reason to reject the message, or null if the properties are valid
  */
 record PublishMetadata(
@@ -25,6 +28,8 @@ record PublishMetadata(
         List<String> ccKeys,
         List<String> bccKeys,
         boolean directReplyTo,
+        String group,
+        long notBeforeMillis,
         String error) {
 
     /** Values from here on are timestamps (2001-09-09) rather than a time-to-live (31 years). */
@@ -35,21 +40,21 @@ record PublishMetadata(
 
     /**
      * @param user the publisher, which the user-id property must match
-     * @param absoluteExpiry whether the client sends the expiration as an absolute time (Qpid JMS)
+     * @param qpidJms whether the client is Qpid JMS, which sends the expiration as an absolute time
      */
-    static PublishMetadata of(BasicProperties properties, UserPrincipal user, boolean absoluteExpiry) {
+    static PublishMetadata of(BasicProperties properties, UserPrincipal user, boolean qpidJms) {
         try {
-            return read(properties, user, absoluteExpiry);
+            return read(properties, user, qpidJms);
         } catch (InvalidPropertyException e) {
-            return new PublishMetadata(properties, null, 0, 0, List.of(), List.of(), false, e.getMessage());
+            return new PublishMetadata(properties, null, 0, 0, List.of(), List.of(), false, null, 0, e.getMessage());
         }
     }
 
-    private static PublishMetadata read(BasicProperties properties, UserPrincipal user, boolean absoluteExpiry) {
+    private static PublishMetadata read(BasicProperties properties, UserPrincipal user, boolean qpidJms) {
         checkUserId(properties, user);
         long expiration = expiration(properties);
-        boolean date = absoluteExpiry && expiration >= MIN_EPOCH_MILLIS;
-        boolean never = absoluteExpiry && expiration == 0;
+        boolean date = qpidJms && expiration >= MIN_EPOCH_MILLIS;
+        boolean never = qpidJms && expiration == 0;
         List<String> ccKeys = List.of();
         List<String> bccKeys = List.of();
         BasicProperties forwarded = properties;
@@ -70,6 +75,8 @@ record PublishMetadata(
                 ccKeys,
                 bccKeys,
                 directReplyTo,
+                QpidProperties.group(properties),
+                qpidJms ? QpidProperties.notBeforeMillis(properties) : 0,
                 null);
     }
 

@@ -27,6 +27,8 @@ final class ServerProperties {
         properties.put("product", PRODUCT);
         properties.put("version", version);
         properties.put("platform", "Java");
+        properties.put("qpid.queue_lifetime_supported", "true");
+        properties.put("qpid.confirmed_publish_supported", "true");
         return properties;
     }
 }

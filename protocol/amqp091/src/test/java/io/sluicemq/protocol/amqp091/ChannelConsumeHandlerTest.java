@@ -109,7 +109,8 @@ class ChannelConsumeHandlerTest {
     void shouldLimitTheConsumersOfAChannel() {
         Amqp091Options few = new Amqp091Options(
                 "1", 2047, 131072, 60, Amqp091TestPeer.OPTIONS.handshakeTimeout(),
-                Amqp091TestPeer.OPTIONS.closeTimeout(), 1000, 2, 1000, 4096);
+                Amqp091TestPeer.OPTIONS.closeTimeout(), 1000, 2, 1000, 4096,
+                Amqp091TestPeer.OPTIONS.selectors());
         peer = Amqp091TestPeer.connected(loop, broker, few, Amqp091TestPeer.capabilities());
         consume("a");
         consume("b");
@@ -140,15 +141,17 @@ class ChannelConsumeHandlerTest {
 
     /** Qpid JMS sends a selector with every subscription, usually an empty one. */
     @Test
-    void shouldAcceptOnlyAnEmptySelector() {
+    void shouldRefuseInvalidQpidArguments() {
         peer.send(RawFrames.consume(1, "q", "c", selector(" ")));
         broker.accept();
         peer.expect(1, MethodId.BASIC_CONSUME_OK);
         peer.send(RawFrames.consume(1, "q", "d", selector("a = 1")));
-        peer.expectChannelClose(1, 540, "NOT_IMPLEMENTED - x-filter-jms-selector 'a = 1': selectors require AMQP 1.0");
+        peer.expectChannelClose(1, 406,
+                "PRECONDITION_FAILED - invalid arg 'x-filter-jms-selector': selectors are not enabled on this broker");
         peer.openChannel(1);
-        peer.send(RawFrames.consume(1, "q", "d", out -> out.shortString("x-filter-no-consume").octet('V')));
-        peer.expectChannelClose(1, 540, "NOT_IMPLEMENTED - x-filter-no-consume: browsing a queue requires AMQP 1.0");
+        peer.send(RawFrames.consume(1, "q", "d", out -> out.shortString("x-filter-auto-close").octet('V')));
+        peer.expectChannelClose(1, 406,
+                "PRECONDITION_FAILED - invalid arg 'x-filter-auto-close': requires x-filter-no-consume");
     }
 
     private static Consumer<RawArguments> selector(String selector) {

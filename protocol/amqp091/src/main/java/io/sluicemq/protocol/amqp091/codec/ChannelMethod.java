@@ -193,6 +193,14 @@ public sealed interface ChannelMethod extends ClientMethod {
         }
     }
 
+    /** basic.recover-sync (60.102), Qpid's extension of AMQP 0-9. */
+    record BasicRecoverSync(boolean requeue) implements ChannelMethod {
+        @Override
+        public int id() {
+            return MethodId.BASIC_RECOVER_SYNC;
+        }
+    }
+
     /** basic.recover (60.110). */
     record BasicRecover(boolean requeue) implements ChannelMethod {
         @Override

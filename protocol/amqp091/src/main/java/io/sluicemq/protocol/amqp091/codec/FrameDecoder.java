@@ -25,6 +25,7 @@ public final class FrameDecoder {
     private final MethodArgumentReader reader = new MethodArgumentReader();
     private BasicProperties lastProperties = BasicProperties.EMPTY;
     private int frameMax = FrameFormat.MIN_FRAME_MAX;
+    private WireVersion version = WireVersion.AMQP_0_9_1;
     private boolean paused;
     private boolean streamLost;
     private int payloadBytes;
@@ -45,6 +46,14 @@ public final class FrameDecoder {
             throw new IllegalArgumentException("frame-max must be at least 4096: " + bytes);
         }
         frameMax = bytes;
+    }
+
+    public void version(WireVersion negotiated) {
+        version = negotiated;
+    }
+
+    public WireVersion version() {
+        return version;
     }
 
     /** Returns the payload size of the current frame. Valid only during a callback. */
@@ -167,7 +176,7 @@ public final class FrameDecoder {
                 int bits = tagAndBits(method, in, index, size);
                 handler.onReject(channel, tag(in, index), (bits & 1) != 0);
             }
-            default -> control(method, channel, in, index, size, handler);
+            default -> control(version.translate(method), channel, in, index, size, handler);
         }
     }
 
@@ -232,7 +241,7 @@ public final class FrameDecoder {
             MethodArgumentReader arguments = reader.reset(bytes, METHOD_ID_LENGTH, size);
             decoded = channel == 0
                     ? MethodDecoder.connectionMethod(method, arguments)
-                    : MethodDecoder.channelMethod(method, arguments);
+                    : MethodDecoder.channelMethod(method, arguments, version);
             if (decoded == null) {
                 throw unsupportedMethod(method);
             }

@@ -22,10 +22,10 @@ public final class FrameEncoder {
     // ---- connection --------------------------------------------------------------------------------------------
 
     /** Mechanisms and locales are space-separated lists. */
-    public static void connectionStart(ByteBuf out, Map<String, ?> serverProperties, String mechanisms,
+    public static void connectionStart(ByteBuf out, WireVersion version, Map<String, ?> serverProperties, String mechanisms,
             String locales) {
         int frame = begin(out, 0, MethodId.CONNECTION_START);
-        out.writeByte(0).writeByte(9);
+        out.writeShort(version.majorMinor);
         FieldTable.write(out, serverProperties);
         longString(out, mechanisms.getBytes(StandardCharsets.UTF_8));
         longString(out, locales.getBytes(StandardCharsets.UTF_8));
@@ -53,16 +53,12 @@ public final class FrameEncoder {
     }
 
     /** {@code method} is the {@link MethodId} that failed, or 0. */
-    public static void connectionClose(ByteBuf out, int replyCode, String replyText, int method) {
-        close(out, 0, MethodId.CONNECTION_CLOSE, replyCode, replyText, method);
+    public static void connectionClose(ByteBuf out, WireVersion version, int replyCode, String replyText, int method) {
+        close(out, 0, version.translate(MethodId.CONNECTION_CLOSE), replyCode, replyText, method);
     }
 
-    public static void connectionClose(ByteBuf out, ProtocolFault fault) {
-        connectionClose(out, fault.code().code(), fault.text(), fault.classId() << 16 | fault.methodId());
-    }
-
-    public static void connectionCloseOk(ByteBuf out) {
-        empty(out, 0, MethodId.CONNECTION_CLOSE_OK);
+    public static void connectionCloseOk(ByteBuf out, WireVersion version) {
+        empty(out, 0, version.translate(MethodId.CONNECTION_CLOSE_OK));
     }
 
     /** RabbitMQ extension; only for clients that declare the capability. */
@@ -84,9 +80,11 @@ public final class FrameEncoder {
 
     // ---- channel -----------------------------------------------------------------------------------------------
 
-    public static void channelOpenOk(ByteBuf out, int channel) {
+    public static void channelOpenOk(ByteBuf out, WireVersion version, int channel) {
         int frame = begin(out, channel, MethodId.CHANNEL_OPEN_OK);
-        out.writeInt(0);
+        if (version != WireVersion.AMQP_0_8) {
+            out.writeInt(0);
+        }
         end(out, frame);
     }
 
@@ -205,6 +203,11 @@ public final class FrameEncoder {
 
     public static void basicRecoverOk(ByteBuf out, int channel) {
         empty(out, channel, MethodId.BASIC_RECOVER_OK);
+    }
+
+    /** Qpid extension of AMQP 0-8 and 0-9. */
+    public static void basicRecoverSyncOk(ByteBuf out, int channel) {
+        empty(out, channel, MethodId.BASIC_RECOVER_SYNC_OK);
     }
 
     public static void basicGetEmpty(ByteBuf out, int channel) {

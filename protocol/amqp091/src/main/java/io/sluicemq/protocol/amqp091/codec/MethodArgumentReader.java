@@ -64,6 +64,10 @@ final class MethodArgumentReader {
         advance(Short.BYTES);
     }
 
+    boolean isAtEnd() {
+        return position == end;
+    }
+
     /** Checks that the whole payload has been read. */
     void finish() {
         if (position != end) {

@@ -34,7 +34,7 @@ final class MethodDecoder {
     }
 
     /** Returns null if {@code method} is not a channel method that a client may send. */
-    static ChannelMethod channelMethod(int method, MethodArgumentReader in) {
+    static ChannelMethod channelMethod(int method, MethodArgumentReader in, WireVersion version) {
         return switch (method) {
             case MethodId.CHANNEL_OPEN -> {
                 in.shortString();
@@ -130,7 +130,8 @@ final class MethodDecoder {
                 String queue = in.shortString();
                 String consumerTag = in.shortString();
                 int bits = in.octet();
-                Map<String, Object> arguments = in.table();
+                // Qpid added the table to 0-8.
+                Map<String, Object> arguments = version == WireVersion.AMQP_0_8 && in.isAtEnd() ? Map.of() : in.table();
                 yield new ChannelMethod.BasicConsume(
                         queue, consumerTag, bit(bits, 0), bit(bits, 1), bit(bits, 2), bit(bits, 3), arguments);
             }
@@ -144,6 +145,8 @@ final class MethodDecoder {
             }
             case MethodId.BASIC_RECOVER_ASYNC -> new ChannelMethod.BasicRecoverAsync(bit(in.octet(), 0));
             case MethodId.BASIC_RECOVER -> new ChannelMethod.BasicRecover(bit(in.octet(), 0));
+            case MethodId.BASIC_RECOVER_SYNC ->
+                version == WireVersion.AMQP_0_9 ? new ChannelMethod.BasicRecoverSync(bit(in.octet(), 0)) : null;
             case MethodId.CONFIRM_SELECT -> new ChannelMethod.ConfirmSelect(bit(in.octet(), 0));
             case MethodId.TX_SELECT -> new ChannelMethod.TxSelect();
             case MethodId.TX_COMMIT -> new ChannelMethod.TxCommit();

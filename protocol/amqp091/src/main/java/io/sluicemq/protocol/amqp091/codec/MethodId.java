@@ -63,6 +63,8 @@ public final class MethodId {
     public static final int BASIC_ACK = 60 << 16 | 80;
     public static final int BASIC_REJECT = 60 << 16 | 90;
     public static final int BASIC_RECOVER_ASYNC = 60 << 16 | 100;
+    public static final int BASIC_RECOVER_SYNC_OK = 60 << 16 | 101;
+    public static final int BASIC_RECOVER_SYNC = 60 << 16 | 102;
     public static final int BASIC_RECOVER = 60 << 16 | 110;
     public static final int BASIC_RECOVER_OK = 60 << 16 | 111;
     public static final int BASIC_NACK = 60 << 16 | 120;
@@ -156,6 +158,8 @@ public final class MethodId {
             case BASIC_ACK -> "basic.ack";
             case BASIC_REJECT -> "basic.reject";
             case BASIC_RECOVER_ASYNC -> "basic.recover-async";
+            case BASIC_RECOVER_SYNC -> "basic.recover-sync";
+            case BASIC_RECOVER_SYNC_OK -> "basic.recover-sync-ok";
             case BASIC_RECOVER -> "basic.recover";
             case BASIC_RECOVER_OK -> "basic.recover-ok";
             case BASIC_NACK -> "basic.nack";

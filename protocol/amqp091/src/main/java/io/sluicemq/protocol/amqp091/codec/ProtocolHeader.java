@@ -6,8 +6,8 @@ import io.netty.buffer.ByteBuf;
 public enum ProtocolHeader {
     /** More bytes are needed to decide. */
     NEED_MORE,
-    /** {@code AMQP 0 0 9 1}. */
-    AMQP_0_9_1,
+    /** A {@link WireVersion}. */
+    SUPPORTED,
     /** {@code AMQP} and four other octets: another version, or AMQP 1.0; see {@link #version}. */
     OTHER_VERSION,
     /** Not AMQP; reported at the first mismatching byte. */
@@ -29,7 +29,7 @@ public enum ProtocolHeader {
         if (readable < LENGTH) {
             return NEED_MORE;
         }
-        return version(in) == VERSION_0_9_1 ? AMQP_0_9_1 : OTHER_VERSION;
+        return WireVersion.of(version(in)) != null ? SUPPORTED : OTHER_VERSION;
     }
 
     /**

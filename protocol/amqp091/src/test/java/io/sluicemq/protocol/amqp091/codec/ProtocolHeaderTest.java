@@ -13,7 +13,7 @@ class ProtocolHeaderTest {
 
     @Test
     void shouldRecognizeAmqp091() {
-        assertThat(examine(RawFrames.protocolHeader())).isEqualTo(ProtocolHeader.AMQP_0_9_1);
+        assertThat(examine(RawFrames.protocolHeader())).isEqualTo(ProtocolHeader.SUPPORTED);
     }
 
     @Test
@@ -29,7 +29,7 @@ class ProtocolHeaderTest {
         byte[] header = RawFrames.protocolHeader(3, 1, 0, 0);
         assertThat(examine(header)).isEqualTo(ProtocolHeader.OTHER_VERSION);
         assertThat(ProtocolHeader.version(Unpooled.wrappedBuffer(header))).isEqualTo(0x03010000);
-        assertThat(examine(RawFrames.protocolHeader(1, 1, 0, 9))).isEqualTo(ProtocolHeader.OTHER_VERSION);
+        assertThat(examine(RawFrames.protocolHeader(1, 1, 0, 10))).isEqualTo(ProtocolHeader.OTHER_VERSION);
     }
 
     @Test
@@ -45,7 +45,7 @@ class ProtocolHeaderTest {
         ProtocolHeader.write(out);
         ProtocolHeader.examine(out);
         assertThat(out.readableBytes()).isEqualTo(ProtocolHeader.LENGTH);
-        assertThat(examine(Arrays.copyOf(out.array(), 8))).isEqualTo(ProtocolHeader.AMQP_0_9_1);
+        assertThat(examine(Arrays.copyOf(out.array(), 8))).isEqualTo(ProtocolHeader.SUPPORTED);
     }
 
     private static ProtocolHeader examine(byte[] bytes) {
