@@ -256,6 +256,12 @@ public enum LogEvent {
             "Check the heap size and the disk, then restart the node."),
     CLIENT_FORWARDING_FAILED(5525, Level.WARN, "A follower closed clients because it reached no leader for 5 seconds.",
             "Run `sluicemq cluster status`, and check the leader's `forward-port` and certificate."),
+    SHARED_SETTINGS_DIFFER(5531, Level.WARN,
+            "This node's configuration differs from the cluster's replicated settings, which stay in effect.",
+            "Correct the file, or apply it to the cluster with `sluicemq reload`."),
+    SETTINGS_COPY_FAILED(5532, Level.WARN,
+            "The local copy of the cluster's users or settings could not be written, so backups are out of date.",
+            "Check file permissions and free disk space."),
 
     // ---- 6: management
 
@@ -296,6 +302,12 @@ public enum LogEvent {
     CONNECTION_CLOSED_BY_OPERATOR(7104, Level.INFO,
             "An operator closed a client connection over HTTP. Shows the actor and the reason.", "None."),
     LIMITS_SET(7105, Level.INFO, "An operator changed limits over HTTP. Shows the actor and the limits.", "None."),
+    CLUSTER_AUDIT(7106, Level.INFO,
+            "An operator changed the cluster's members or leader. Shows the actor and the command.",
+            "None."),
+    VIRTUAL_HOST_AUDIT(7107, Level.INFO,
+            "An operator created, changed or deleted a virtual host. Shows the actor.",
+            "None."),
     NO_REMOTE_USERS(7201, Level.WARN,
             "A listener accepts remote connections, but the only user is guest, who is restricted to loopback.",
             "Configure [users](configuration.md#users), or listen on 127.0.0.1."),

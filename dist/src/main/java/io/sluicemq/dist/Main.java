@@ -7,6 +7,7 @@ import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.cli.admin.AddressLimitCommand;
 import io.sluicemq.cli.admin.BrowseCommand;
 import io.sluicemq.cli.admin.CloseConnectionCommand;
+import io.sluicemq.cli.admin.ClusterCommand;
 import io.sluicemq.cli.admin.DeclareCommand;
 import io.sluicemq.cli.admin.DeleteCommand;
 import io.sluicemq.cli.admin.DescribeCommand;
@@ -61,7 +62,7 @@ public final class Main implements Runnable {
     /** In help order. */
     private static final List<String> COMMANDS = List.of(
             "serve", "user", "status", "get", "describe", "top", "why", "declare", "delete", "send",
-            "receive", "browse", "purge", "move", "retry", "pause", "resume", "close", "limit", "link", "reload",
+            "receive", "browse", "purge", "move", "retry", "pause", "resume", "close", "limit", "link", "cluster", "reload",
             "bench", "config", "backup", "journal", "aot-cache", "completion", "help", "version");
 
     /** Commands that need all other commands loaded. */
@@ -142,6 +143,7 @@ public final class Main implements Runnable {
             case "close" -> new CloseConnectionCommand();
             case "limit" -> new AddressLimitCommand();
             case "link" -> new LinkCommand();
+            case "cluster" -> new CommandLine(new ClusterCommand()).addSubcommand(new ForceRecoverCommand());
             case "reload" -> new ReloadCommand();
             case "bench" -> new BenchCommand();
             case "config" -> new ConfigCommand();

@@ -10,6 +10,7 @@ import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.ServerAdmin;
@@ -96,6 +97,11 @@ final class LocalServerAdmin implements ServerAdmin {
     @Override
     public LinkAdmin links() {
         return broker.links();
+    }
+
+    @Override
+    public Optional<ClusterAdmin> cluster() {
+        return broker.cluster();
     }
 
     @Override

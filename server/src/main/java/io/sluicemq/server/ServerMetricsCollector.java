@@ -1,5 +1,6 @@
 package io.sluicemq.server;
 
+import io.sluicemq.api.admin.ClusterStatus;
 import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.JournalMetrics;
@@ -80,11 +81,21 @@ final class ServerMetricsCollector {
         }
     }
 
-    /** Returns the journal conditions that make the broker not ready, if any. */
+    private static List<NotReadyReason> withoutEngine(ClusterStatus status) {
+        return switch (status.state()) {
+            case FOLLOWER -> List.of();
+            case UNJOINED -> List.of(NotReadyReason.UNJOINED);
+            case CATCHING_UP, LEADER -> List.of(NotReadyReason.CATCHING_UP);
+            case NO_QUORUM, UNREACHABLE -> List.of(NotReadyReason.NO_QUORUM);
+            case FAILED -> List.of(NotReadyReason.LOG_FAILED);
+        };
+    }
+
+    /** Returns the journal and cluster conditions that make the broker not ready, if any. */
     List<NotReadyReason> notReadyReasons() {
         Optional<Journal> journal = runtime.serving().flatMap(EngineRuntime::journal);
         if (journal.isEmpty()) {
-            return List.of();
+            return runtime.cluster().map(cluster -> withoutEngine(cluster.status())).orElse(List.of());
         }
         return switch (journal.get().state().kind()) {
             case OPEN -> List.of();

@@ -172,7 +172,7 @@ class ConfigReloadIT {
             assertThatThrownBy(() -> ask("{\"command\": \"dance\"}"))
                     .isInstanceOf(AdminRequestFailedException.class)
                     .hasMessage(
-                            "unknown command 'dance': expected one of why, addresses, links, release, reload, users");
+                            "unknown command 'dance': expected one of why, addresses, links, release, reload, users, cluster");
             assertThatThrownBy(() -> ask("{}")).isInstanceOf(AdminRequestFailedException.class);
         }
         assertThat(data.resolve(AdminSocket.FILE)).doesNotExist();

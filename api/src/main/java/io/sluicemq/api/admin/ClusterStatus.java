@@ -2,6 +2,7 @@ package io.sluicemq.api.admin;
 
 import io.sluicemq.base.HistogramData;
 import java.util.List;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,7 +45,12 @@ public record ClusterStatus(
         /** Does not vote because its storage has failed or belongs to another cluster. */
         FAILED,
         /** Reported only for other nodes. */
-        UNREACHABLE
+        UNREACHABLE;
+
+        /** The name in the HTTP API and in metrics, such as {@code catching-up}. */
+        public String label() {
+            return name().toLowerCase(Locale.ROOT).replace('_', '-');
+        }
     }
 
     /**

@@ -36,6 +36,9 @@ public interface ServerAdmin {
 
     LinkAdmin links();
 
+    /** Empty for a single broker. */
+    Optional<ClusterAdmin> cluster();
+
     /** Returns the effective settings by key, in reference order and without secrets. */
     Map<String, String> settings();
 

@@ -2,6 +2,7 @@ package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.management.http.AddressReport;
 import java.util.ArrayList;
 import java.util.List;
@@ -63,10 +64,17 @@ public final class WhyBlockedCommand implements Callable<Integer> {
     private List<String> lines(JsonNode response) {
         AddressReport report = AddressReport.fromJson(response);
         List<String> links = LinkReport.lines(response);
-        if (subject != null && !links.isEmpty() && report.addresses().isEmpty() && report.alarm() == null) {
+        if (subject != null && !links.isEmpty() && report.addresses().isEmpty() && report.alarm() == null && !response.has("cluster")) {
             return links;
         }
-        List<String> lines = new ArrayList<>(BlockedProducerReport.lines(report, subject));
+        List<String> lines = new ArrayList<>();
+        if (response.has("cluster")) {
+            lines.add("Producers are blocked by the cluster: "
+                    + TerminalEscaper.escape(response.path("cluster").asString()));
+        }
+        if (lines.isEmpty() || !report.addresses().isEmpty() || report.alarm() != null) {
+            lines.addAll(BlockedProducerReport.lines(report, subject));
+        }
         if (!links.isEmpty()) {
             lines.add("");
             lines.addAll(links);

@@ -26,6 +26,7 @@ import tools.jackson.databind.node.ObjectNode;
  * {"command": "addresses", …}    GET /api/addresses, always paginated
  * {"command": "links", …}        GET /api/links, always paginated
  * {"command": "release", …}      releases the in-doubt messages of the link "name"
+ * {"command": "cluster", …}      the "action" under /api/cluster, with an optional "node"
  * {"command": "reload"}          POST /api/reload, or "problems" if the file is invalid
  * {"command": "users"}           reloads the users file: the number of "users", or "problems"
  * </pre>
@@ -39,6 +40,7 @@ public final class AdminSocketHandler implements AdminSocket.Handler {
     private final BrokerAdmin broker;
     private final FlowControlHttpRoutes routes;
     private final LinkHttpRoutes links;
+    private final ClusterHttpRoutes cluster;
     private final IntSupplier reloadUsers;
 
     /** @param reloadUsers returns the user count, or throws IllegalArgumentException with one line per problem */
@@ -46,6 +48,7 @@ public final class AdminSocketHandler implements AdminSocket.Handler {
         this.broker = broker;
         this.routes = new FlowControlHttpRoutes(broker, new BrokerSnapshotCache(broker), server);
         this.links = new LinkHttpRoutes(broker, server);
+        this.cluster = new ClusterHttpRoutes(server);
         this.reloadUsers = reloadUsers;
     }
 
@@ -57,10 +60,11 @@ public final class AdminSocketHandler implements AdminSocket.Handler {
             case "addresses" -> query(routes::addresses, request);
             case "links" -> query(links::all, request);
             case "release" -> query(links::releaseByName, request);
+            case "cluster" -> query(cluster::command, request);
             case "reload" -> reload(() -> call(routes::reload, request));
             case "users" -> reload(() -> ApiJson.object().put("users", reloadUsers.getAsInt()));
             default -> throw new IllegalArgumentException(
-                    "unknown command '" + command + "': expected one of why, addresses, links, release, reload, users");
+                    "unknown command '" + command + "': expected one of why, addresses, links, release, reload, users, cluster");
         };
     }
 

@@ -1,6 +1,7 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.api.BrokerError;
+import java.util.function.Supplier;
 
 /** Aborts an API request with an HTTP error status and reason. */
 public final class ApiException extends RuntimeException {
@@ -39,6 +40,25 @@ public final class ApiException extends RuntimeException {
 
     public static ApiException forbidden(String reason) {
         return new ApiException(403, "forbidden", reason);
+    }
+
+    /** Runs an admin operation, reporting an invalid argument as 400 and an invalid state as 409. */
+    static <T> T call(Supplier<T> operation) {
+        try {
+            return operation.get();
+        } catch (IllegalArgumentException e) {
+            throw badRequest(e.getMessage());
+        } catch (IllegalStateException e) {
+            throw new ApiException(409, "conflict", e.getMessage());
+        }
+    }
+
+    /** Like {@link #call}, for an operation without a result. */
+    static void run(Runnable operation) {
+        call(() -> {
+            operation.run();
+            return null;
+        });
     }
 
     /** Uses the same error text as AMQP 0-9-1. */

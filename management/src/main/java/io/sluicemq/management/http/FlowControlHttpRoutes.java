@@ -4,6 +4,7 @@ import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.api.admin.ServerAdmin;
@@ -116,6 +117,20 @@ final class FlowControlHttpRoutes {
 
     /** @param brief whether to use the short, cached list that consoles poll */
     ApiResponse why(ApiRequest call, boolean brief) {
+        try {
+            ObjectNode report = addressReport(call, brief);
+            server.cluster()
+                    .flatMap(cluster -> ClusterHttpRoutes.blockedReason(cluster.status()))
+                    .ifPresent(reason -> report.put("cluster", reason));
+            return ApiResponse.of(report);
+        } catch (ClusterUnavailableException e) {
+            ObjectNode report = new AddressReport(List.of(), 0, null, List.of()).toJson();
+            report.putArray("links");
+            return ApiResponse.of(report.put("cluster", e.getMessage()));
+        }
+    }
+
+    private ObjectNode addressReport(ApiRequest call, boolean brief) {
         CompletableFuture<Optional<ResourceAlarmView>> alarmFuture = broker.resourceAlarm();
         String subject = call.query("subject");
         int omitted = 0;
@@ -141,7 +156,7 @@ final class FlowControlHttpRoutes {
         ObjectNode report =
                 new AddressReport(visible, omitted, alarm, alarm == null ? List.of() : visibleHolders(call)).toJson();
         links.explain(call, visible, report);
-        return ApiResponse.of(report);
+        return report;
     }
 
     private List<ResourceHolderView> visibleHolders(ApiRequest call) {
@@ -211,11 +226,7 @@ final class FlowControlHttpRoutes {
         if (limits.isEmpty()) {
             throw ApiException.badRequest("the request body contains no limit");
         }
-        try {
-            server.setAddressLimits(call.actor(), call.path("match"), limits);
-        } catch (IllegalArgumentException e) {
-            throw ApiException.badRequest(e.getMessage());
-        }
+        ApiException.run(() -> server.setAddressLimits(call.actor(), call.path("match"), limits));
         broker.recordEvent(
                 BrokerEvent.Kind.RELOADED, "", call.path("match"),
                 call.actor() + " set address limits: " + limits);
@@ -230,14 +241,7 @@ final class FlowControlHttpRoutes {
     }
 
     ApiResponse reload(ApiRequest call) {
-        ReloadView reload;
-        try {
-            reload = server.reload(call.actor());
-        } catch (IllegalArgumentException e) {
-            throw ApiException.badRequest(e.getMessage());
-        } catch (IllegalStateException e) {
-            throw new ApiException(409, "conflict", e.getMessage());
-        }
+        ReloadView reload = ApiException.call(() -> server.reload(call.actor()));
         return ApiResponse.of(ApiJson.tree(reload));
     }
 }

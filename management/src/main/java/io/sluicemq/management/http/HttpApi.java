@@ -67,6 +67,7 @@ public final class HttpApi {
         LinkHttpRoutes links = new LinkHttpRoutes(broker, server);
         routes.addAll(links.routes());
         routes.addAll(new FlowMapHttpRoutes(broker, snapshots, links).routes());
+        routes.addAll(new ClusterHttpRoutes(server).routes());
         routes.addAll(extraRoutes);
         routes.add(OpenApiGenerator.route(server.version(), () -> router().routes()));
         this.router = new HttpRouter(routes);

@@ -160,13 +160,7 @@ final class LimitHttpRoutes {
 
     private ApiResponse change(ApiRequest call, Optional<Long> max) {
         String name = host(call);
-        try {
-            server.setVirtualHostLimit(call.actor(), name, call.path("limit"), max);
-        } catch (IllegalArgumentException e) {
-            throw ApiException.badRequest(e.getMessage());
-        } catch (IllegalStateException e) {
-            throw new ApiException(409, "conflict", e.getMessage());
-        }
+        ApiException.run(() -> server.setVirtualHostLimit(call.actor(), name, call.path("limit"), max));
         return ApiResponse.of(204);
     }
 }

@@ -1,6 +1,7 @@
 package io.sluicemq.management.metrics;
 
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ServerAdmin;
@@ -43,13 +44,14 @@ public final class HealthHttpRoutes {
                 HttpRoute.open(
                         "/health/ready",
                         "200 if the broker accepts messages, else 503 with the reasons", this::ready),
+                HttpRoute.open("/health/leader", "200 on the cluster's leader or a single broker, else 503", this::leader),
                 HttpRoute.open(
                         "/health/storage", "200 unless journal data is corrupt or unreadable, else 503",
                         this::storage));
     }
 
     private ApiResponse live(ApiRequest call) {
-        boolean responsive = await(() -> broker.pingLoops().thenApply(nothing -> true)).isPresent();
+        boolean responsive = await(() -> broker.pingLoops().thenApply(nothing -> true), true).isPresent();
         return responsive
                 ? ApiResponse.of(ApiJson.object().put("status", "live"))
                 : unavailable("stuck", EnumSet.of(NotReadyReason.LOOPS_STUCK));
@@ -60,7 +62,7 @@ public final class HealthHttpRoutes {
         causes.addAll(server.notReadyReasons());
         if (!causes.contains(NotReadyReason.STOPPING)) {
             Optional<Optional<ResourceAlarmView>> alarm =
-                    await(() -> broker.pingLoops().thenCompose(nothing -> broker.resourceAlarm()));
+                    await(() -> broker.pingLoops().thenCompose(nothing -> broker.resourceAlarm()), Optional.empty());
             if (alarm.isEmpty()) {
                 causes.add(NotReadyReason.LOOPS_STUCK);
             } else if (alarm.get().isPresent() && causes.isEmpty()) {
@@ -70,6 +72,14 @@ public final class HealthHttpRoutes {
         return causes.isEmpty()
                 ? ApiResponse.of(withWarnings("ready", server.storageWarnings()))
                 : unavailable("not ready", causes);
+    }
+
+    private ApiResponse leader(ApiRequest call) {
+        boolean serving = !server.notReadyReasons().contains(NotReadyReason.STOPPING)
+                && await(() -> broker.pingLoops().thenApply(nothing -> true), false).orElse(false);
+        return serving
+                ? ApiResponse.of(ApiJson.object().put("status", "leader"))
+                : unavailable("not leader", EnumSet.of(NotReadyReason.NOT_LEADER));
     }
 
     private ApiResponse storage(ApiRequest call) {
@@ -100,15 +110,21 @@ public final class HealthHttpRoutes {
         return ApiResponse.of(503, json);
     }
 
-    /** Returns the result, or empty on timeout or if the event loops have stopped. */
-    private <T> Optional<T> await(Supplier<CompletableFuture<T>> query) {
+    /**
+     * Returns the result, or empty on timeout or if the event loops have stopped.
+     *
+     * @param withoutEngine the result on a cluster node that does not lead
+     */
+    private <T> Optional<T> await(Supplier<CompletableFuture<T>> query, T withoutEngine) {
         try {
             return Optional.of(query.get().get(timeout.toNanos(), TimeUnit.NANOSECONDS));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return Optional.empty();
+        } catch (ClusterUnavailableException e) {
+            return Optional.of(withoutEngine);
         } catch (TimeoutException | ExecutionException | RejectedExecutionException e) {
-            return Optional.empty();
+            return e.getCause() instanceof ClusterUnavailableException ? Optional.of(withoutEngine) : Optional.empty();
         }
     }
 }

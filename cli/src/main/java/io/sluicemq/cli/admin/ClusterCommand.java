@@ -1,0 +1,248 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TerminalEscaper;
+import io.sluicemq.cli.text.TextTable;
+import io.sluicemq.cli.text.TextTable.Column;
+import io.sluicemq.cli.text.UnitFormat;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.function.BiFunction;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+import tools.jackson.databind.JsonNode;
+
+/** {@code sluicemq cluster}: shows and changes the membership of a running cluster. */
+@Command(
+        name = "cluster",
+        mixinStandardHelpOptions = true,
+        description = "Create, inspect or change a cluster.",
+        synopsisSubcommandLabel = "COMMAND",
+        subcommands = {
+            ClusterCommand.Init.class,
+            ClusterCommand.Status.class,
+            ClusterCommand.Add.class,
+            ClusterCommand.Remove.class,
+            ClusterCommand.Replace.class,
+            ClusterCommand.Transfer.class,
+            ClusterCommand.CanStop.class
+        },
+        footer = {
+            "",
+            "Uses the admin socket if --data is given or ./data contains one; otherwise uses HTTP.",
+            "",
+            "  sluicemq cluster init",
+            "  sluicemq cluster status"
+        })
+public final class ClusterCommand implements Runnable {
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public void run() {
+        throw new ParameterException(
+                spec.commandLine(), "missing command: " + String.join(", ", spec.subcommands().keySet()));
+    }
+
+    /** Requests the action that has the subcommand's name, and prints the resulting status. */
+    abstract static class Action implements Callable<Integer> {
+        /** Null if the command line names no node. */
+        String node;
+
+        @Mixin
+        OutputFormatOption output;
+
+        @Spec
+        private CommandSpec spec;
+
+        @Mixin
+        private AdminSocketOptions socket;
+
+        @Mixin
+        private BrokerConnectionOptions broker;
+
+        @Override
+        public Integer call() {
+            if (socket.isSelected(broker) || (!broker.isSpecified() && socket.socketExists())) {
+                return socket.run(() -> execute((action, query) -> {
+                    Map<String, String> request = new HashMap<>(query);
+                    request.put("action", action);
+                    return socket.request("cluster", request);
+                }));
+            }
+            return broker.run(api -> execute((action, query) -> switch (action) {
+                case "status" -> api.get(HttpApiClient.path("cluster"));
+                case "can-stop", "operation" -> api.get(HttpApiClient.path("cluster", action), query);
+                default -> api.post(HttpApiClient.path("cluster", action), JsonYamlCodec.object().put("node", node));
+            }));
+        }
+
+        private int execute(BiFunction<String, Map<String, String>, JsonNode> request) {
+            JsonNode response = request.apply(spec.name(), node == null ? Map.of() : Map.of("node", node));
+            while (response.has("operation")) {
+                spec.commandLine().getErr().println("The change is in progress; it continues if this command stops.");
+                response = request.apply("operation", Map.of("id", response.path("operation").asString()));
+            }
+            return print(response);
+        }
+
+        int print(JsonNode response) {
+            output.print(response, () -> lines(response));
+            return 0;
+        }
+    }
+
+    private static List<String> lines(JsonNode status) {
+        List<String> lines = new ArrayList<>();
+        lines.add("Node " + text(status, "node") + ": " + text(status, "state"));
+        if (status.hasNonNull("cluster_id")) {
+            lines.add("Cluster " + text(status, "cluster_id") + ": "
+                    + (status.hasNonNull("leader") ? "leader " + text(status, "leader") : "no leader")
+                    + ", term " + text(status, "term") + ", tolerates "
+                    + UnitFormat.count(Math.max(0, status.path("failures_tolerated").asLong()), "failure"));
+        }
+        if (!text(status, "reason").isEmpty()) {
+            lines.add("Blocked: " + text(status, "reason"));
+        }
+        TextTable table = new TextTable(List.of(Column.text("NODE"), Column.text("ADDRESS"), Column.text("STATE"),
+                Column.text("MEMBER"), Column.number("LAG"), Column.number("FREE"), Column.text("VERSION")));
+        for (JsonNode member : status.path("members")) {
+            long free = member.path("usable_bytes").asLong();
+            table.add(List.of(text(member, "name"), text(member, "address"), text(member, "state"),
+                    member.path("voter").asBoolean() ? "yes" : "no", text(member, "lag_entries"),
+                    free < 0 ? "-" : UnitFormat.bytes(free), text(member, "version")));
+        }
+        lines.add("");
+        lines.addAll(table.lines());
+        return lines;
+    }
+
+    private static String text(JsonNode json, String field) {
+        return TerminalEscaper.escape(json.path(field).asString(""));
+    }
+
+    abstract static class MemberAction extends Action {
+        @Parameters(paramLabel = "NODE", description = "A name from cluster.nodes.")
+        void node(String name) {
+            node = name;
+        }
+    }
+
+    @Command(
+            name = "init",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Create the cluster from this node's data.",
+            footer = {
+                "",
+                "Run it once, on one node. The other running nodes, which must be empty, become members.",
+                "",
+                "  sluicemq cluster init"
+            })
+    static final class Init extends Action {}
+
+    @Command(
+            name = "status",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Show the leader and the state of each node.",
+            footer = {
+                "",
+                "LAG is the number of committed entries that a node has not applied.",
+                "",
+                "  sluicemq cluster status -o json"
+            })
+    static final class Status extends Action {}
+
+    @Command(
+            name = "add",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Copy the data to a node and make it a member.",
+            footer = {
+                "",
+                "The node must be running with an empty data directory.",
+                "",
+                "  sluicemq cluster add d"
+            })
+    static final class Add extends MemberAction {}
+
+    @Command(
+            name = "remove",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Remove a member.",
+            footer = {
+                "",
+                "The node does not need to be running.",
+                "",
+                "  sluicemq cluster remove d"
+            })
+    static final class Remove extends MemberAction {}
+
+    @Command(
+            name = "replace",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Replace a member whose data is lost.",
+            footer = {
+                "",
+                "The node must be running under the same name with an empty data directory.",
+                "",
+                "  sluicemq cluster replace c"
+            })
+    static final class Replace extends MemberAction {}
+
+    @Command(
+            name = "transfer",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Transfer leadership to another member.",
+            footer = {
+                "",
+                "All clients are disconnected and must reconnect.",
+                "",
+                "  sluicemq cluster transfer b"
+            })
+    static final class Transfer extends Action {
+        @Parameters(arity = "0..1", paramLabel = "NODE", description = "The new leader (default: the most up-to-date follower).")
+        void node(String name) {
+            node = name;
+        }
+    }
+
+    @Command(
+            name = "can-stop",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Check that a majority remains if a node stops.",
+            footer = {
+                "",
+                "Exits with 0 only if the node can stop.",
+                "",
+                "  sluicemq cluster can-stop b"
+            })
+    static final class CanStop extends Action {
+        @Parameters(arity = "0..1", paramLabel = "NODE", description = "The node to stop (default: the node that is asked).")
+        void node(String name) {
+            node = name;
+        }
+
+        @Override
+        int print(JsonNode response) {
+            boolean safe = response.path("can_stop").asBoolean();
+            String verdict = safe ? " can stop." : " cannot stop: " + text(response, "reason");
+            output.print(response, () -> List.of("Node " + text(response, "node") + verdict));
+            return safe ? 0 : BrokerConnectionOptions.EXIT_FAILED;
+        }
+    }
+}

@@ -1,0 +1,38 @@
+package io.sluicemq.dist;
+
+import io.sluicemq.server.data.DataDirectoryRecovery;
+import java.nio.file.Path;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** {@code sluicemq cluster force-recover}, which works on the files of a stopped node. */
+@Command(
+        name = "force-recover",
+        mixinStandardHelpOptions = true,
+        sortOptions = false,
+        description = "Create a new cluster from one stopped member.",
+        footer = {
+            "",
+            "Use it only if a majority is permanently lost: confirmed messages may be missing afterwards.",
+            "Without --yes, describes the node's data and exits with 1.",
+            "",
+            "  sluicemq cluster force-recover --data data --yes"
+        })
+final class ForceRecoverCommand implements Callable<Integer> {
+    @Spec
+    private CommandSpec spec;
+
+    @Option(names = "--data", paramLabel = "DIR", defaultValue = "data", description = "Data directory (default: data).")
+    private Path data;
+
+    @Option(names = "--yes", description = "Accept the possible loss of data.")
+    private boolean confirmed;
+
+    @Override
+    public Integer call() {
+        return DataDirectoryRecovery.run(data, confirmed, spec.commandLine().getOut(), spec.commandLine().getErr());
+    }
+}
