@@ -14,10 +14,13 @@ public final class RecoveredVirtualHost {
     private record BindingKey(
             String source, String destination, boolean toExchange, String routingKey, RoutingArguments arguments) {}
 
+    /** @param queueId the queue that had the destination's name when the binding was made, or 0 */
+    private record RecoveredBinding(Bound record, long queueId) {}
+
     private final Map<String, ExchangeDeclared> exchanges = new LinkedHashMap<>();
     private final Map<String, RecoveredQueue> queues = new LinkedHashMap<>();
     private final Map<Long, RecoveredQueue> tombstones = new LinkedHashMap<>();
-    private final Map<BindingKey, Bound> bindings = new LinkedHashMap<>();
+    private final Map<BindingKey, RecoveredBinding> bindings = new LinkedHashMap<>();
 
     void declared(ExchangeDeclared exchange) {
         exchanges.putIfAbsent(exchange.name(), exchange);
@@ -53,11 +56,16 @@ public final class RecoveredVirtualHost {
     }
 
     void bound(Bound binding) {
-        bindings.putIfAbsent(
+        bindings.put(
                 new BindingKey(
                         binding.source(), binding.destination(), binding.toExchange(), binding.routingKey(),
                         RoutingArguments.of(binding.arguments())),
-                binding);
+                new RecoveredBinding(binding, destinationQueueId(binding)));
+    }
+
+    private long destinationQueueId(Bound binding) {
+        RecoveredQueue queue = binding.toExchange() ? null : queues.get(binding.destination());
+        return queue == null ? 0 : queue.id();
     }
 
     void unbound(TopologyRecord.Unbound binding) {
@@ -74,7 +82,14 @@ public final class RecoveredVirtualHost {
         return queues.values();
     }
 
+    /**
+     * Omits the bindings of deleted queues. A crash can separate a queue's deletion from the removal of its bindings,
+     * and a later queue with the same name must not inherit them.
+     */
     public Collection<Bound> bindings() {
-        return bindings.values();
+        return bindings.values().stream()
+                .filter(binding -> binding.queueId() == destinationQueueId(binding.record()))
+                .map(RecoveredBinding::record)
+                .toList();
     }
 }
