@@ -51,7 +51,7 @@ public record ConnectionDetails(
     }
 
     /**
-     * An AMQP 0-9-1 channel or an AMQP 1.0 session.
+     * An AMQP 0-9-1 channel or an AMQP 0-10 or 1.0 session.
      *
      * @param prefetch the limit on unsettled deliveries for each new consumer; 0 for no limit
      * @param sharedPrefetch the limit for all consumers together; 0 for no limit
@@ -92,7 +92,7 @@ public record ConnectionDetails(
     public record Target(String producer, String exchange, String routingKey, long messages) {}
 
     /**
-     * An AMQP 1.0 link.
+     * An AMQP 1.0 link or an AMQP 0-10 subscription.
      *
      * @param role {@code producer} (the client sends), {@code consumer}, {@code coordinator} or {@code management}
      * @param address the source or target address; empty if anonymous or unknown

@@ -97,6 +97,14 @@ public interface Delivery {
         return this;
     }
 
+    /**
+     * Returns a constraint that allows only this message, with which {@link BrokerSession#get} takes a browsed message
+     * from its queue. The constraint does not retain the message. Returns null if there is no queue.
+     */
+    default @Nullable DeliveryConstraint sameMessage() {
+        return null;
+    }
+
     default void settle(Outcome outcome) {
         settle(outcome, null);
     }

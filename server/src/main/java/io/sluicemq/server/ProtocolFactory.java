@@ -7,6 +7,7 @@ import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.MessageFormat;
 import io.sluicemq.api.Protocol;
 import io.sluicemq.api.admin.AdminPublishRequest;
+import io.sluicemq.protocol.amqp010.Amqp010Provider;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp091.Amqp091Provider;
 import io.sluicemq.protocol.amqp10.bridge.Amqp10Provider;
@@ -29,7 +30,7 @@ final class ProtocolFactory {
     private final ProtocolSettings settings;
 
     ProtocolFactory(ServerConfig config, Supplier<BrokerLinkEngine> links) {
-        providers = List.of(new Amqp091Provider(), new Amqp10Provider(links));
+        providers = List.of(new Amqp091Provider(), new Amqp10Provider(links), new Amqp010Provider());
         settings = settingsOf(config);
     }
 

@@ -219,7 +219,7 @@ public final class QueueConsumer {
         QueueEntry preview = entry.copy();
         preview.assignTo(this);
         boolean allowed = constraint.allows(preview);
-        if (!allowed && !skipReported) {
+        if (!allowed && !skipReported && !(constraint instanceof SameMessageConstraint)) {
             skipReported = true;
             entry.queue.onSkipped(client, constraint);
         }

@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.entry;
 
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
+import io.sluicemq.api.DeliveryConstraint;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageCapacityCharge;
 import io.sluicemq.base.Loop;
@@ -308,6 +309,11 @@ public final class QueueEntry implements Delivery, Runnable {
     /** See {@link #capacityTransferred}. Call before the entry is settled. */
     public void markCapacityTransferred() {
         capacityTransferred = true;
+    }
+
+    @Override
+    public DeliveryConstraint sameMessage() {
+        return new SameMessageConstraint(queue.id(), message.priority(), sequence);
     }
 
     public long queueId() {

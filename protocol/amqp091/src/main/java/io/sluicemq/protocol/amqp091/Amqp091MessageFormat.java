@@ -12,6 +12,7 @@ import io.sluicemq.protocol.amqp091.codec.ProtocolFaultException;
 import io.sluicemq.protocol.amqp091.conversion.Amqp091ToPortableConverter;
 import io.sluicemq.protocol.amqp091.conversion.PortableToAmqp091Converter;
 import io.sluicemq.protocol.amqp091.conversion.QpidProperties;
+import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import java.math.BigDecimal;
 import java.time.Instant;
 import java.util.List;
@@ -49,7 +50,7 @@ public final class Amqp091MessageFormat implements MessageFormat {
 
     @Override
     public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
-        return XDeathHeaderParser.of(BasicProperties.of(message.header()).header(DeliveryHeaderEncoder.X_DEATH));
+        return DeadLetterHeaders.parse(BasicProperties.of(message.header()).header(DeadLetterHeaders.X_DEATH));
     }
 
     @Override

@@ -11,6 +11,7 @@ import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.api.value.UnsignedLong;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
+import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import io.sluicemq.protocol.common.conversion.QpidBodyConverter;
 import java.nio.charset.StandardCharsets;
@@ -100,7 +101,7 @@ public final class Amqp091ToPortableConverter {
 
     /** Headers that start with {@code x-} are infrastructure metadata and become annotations. */
     private void mapHeader(String name, Object value) {
-        if (MessageConversionConstants.isHistory(name)) {
+        if (DeadLetterHeaders.isHistory(name)) {
             return;
         }
         if (name.equals("CC") && value instanceof List<?>) {

@@ -1,7 +1,5 @@
 package io.sluicemq.protocol.amqp091.conversion;
 
-import java.util.Set;
-
 /** Header names used to convert messages between AMQP 0-9-1 and other protocols. */
 final class MessageConversionConstants {
 
@@ -26,23 +24,8 @@ final class MessageConversionConstants {
     /** The type property of a message whose body consists of AMQP 1.0 sections (RabbitMQ convention). */
     static final String AMQP_1_0_BODY = "amqp-1.0";
 
-    private static final Set<String> HISTORY = Set.of(
-            "x-death",
-            "x-first-death-queue",
-            "x-first-death-reason",
-            "x-first-death-exchange",
-            "x-last-death-queue",
-            "x-last-death-reason",
-            "x-last-death-exchange",
-            "x-delivery-count");
-
     /** Timestamps from here on are plausible as milliseconds (2001-09-09) but not as seconds. */
     static final long MIN_EPOCH_MILLIS = 1_000_000_000_000L;
 
     private MessageConversionConstants() {}
-
-    /** Whether the header is part of the delivery history, which is regenerated for each delivery. */
-    static boolean isHistory(String header) {
-        return HISTORY.contains(header);
-    }
 }

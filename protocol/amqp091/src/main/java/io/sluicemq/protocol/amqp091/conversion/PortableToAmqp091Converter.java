@@ -10,6 +10,7 @@ import io.sluicemq.api.value.UnsignedLong;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicPropertiesEditor;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
+import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import io.sluicemq.protocol.common.conversion.QpidBodyConverter;
 import java.nio.ByteBuffer;
@@ -104,7 +105,7 @@ public final class PortableToAmqp091Converter {
     }
 
     private void setHeader(String name, Object value) {
-        if (FieldValueConverter.fitsShortString(name) && !MessageConversionConstants.isHistory(name)
+        if (FieldValueConverter.fitsShortString(name) && !DeadLetterHeaders.isHistory(name)
                 && !name.equals("BCC")) {
             editor.setHeader(name, FieldValueConverter.toField(value, 1));
         }

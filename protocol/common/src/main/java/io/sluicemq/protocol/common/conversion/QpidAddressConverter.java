@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.common.conversion;
 
+import io.sluicemq.api.AddressOperations;
+import io.sluicemq.api.TopologyOperations;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
@@ -16,6 +18,9 @@ import org.jspecify.annotations.Nullable;
 public final class QpidAddressConverter {
 
     private static final String KEY = "routingkey='";
+    private static final String EXCHANGES = "/exchanges/";
+
+    public record Route(String exchange, String key) {}
 
     private QpidAddressConverter() {}
 
@@ -40,7 +45,35 @@ public final class QpidAddressConverter {
             String queue = parts[2].isEmpty() ? key : parts[2];
             return queue.isEmpty() ? address : queue;
         }
-        return "/exchanges/" + encoded(parts[0]) + (key.isEmpty() ? "" : "/" + encoded(key));
+        return toPlain(parts[0], key);
+    }
+
+    /** Converts an exchange and routing key to a queue name or a RabbitMQ 4 exchange address. */
+    public static String toPlain(String exchange, String key) {
+        if (exchange.isEmpty() || exchange.equals("amq.direct")) {
+            return key;
+        }
+        return EXCHANGES + encoded(exchange) + (key.isEmpty() ? "" : "/" + encoded(key));
+    }
+
+    /** The inverse of {@link #toPlain(String, String)}. A bare name is a queue, unless {@code topic} is set. */
+    public static Route toRoute(String address, boolean topic) {
+        if (address.startsWith(EXCHANGES)) {
+            String[] parts = address.substring(EXCHANGES.length()).split("/", 2);
+            return new Route(decoded(parts[0]), parts.length == 1 ? "" : decoded(parts[1]));
+        }
+        if (address.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)) {
+            return new Route(address, "");
+        }
+        return topic ? new Route(AddressOperations.TOPIC_EXCHANGE, address) : new Route("", fromAddress(address));
+    }
+
+    private static String decoded(String segment) {
+        try {
+            return URLDecoder.decode(segment.replace("+", "%2B"), StandardCharsets.UTF_8);
+        } catch (IllegalArgumentException e) {
+            return segment; // not percent-encoded
+        }
     }
 
     /**

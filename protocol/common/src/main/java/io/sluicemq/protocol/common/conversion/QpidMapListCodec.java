@@ -69,18 +69,13 @@ public final class QpidMapListCodec {
     // ---- reading
 
     /**
-     * Reads a map, starting at its size.
+     * Reads a value with the given type code.
      *
      * @throws IllegalArgumentException if it is malformed
      * @throws BufferUnderflowException if it is truncated
      */
-    public static Map<String, @Nullable Object> readMap(ByteBuffer in) {
-        return map(in, 1);
-    }
-
-    /** Reads an array, and fails like {@link #readMap}. */
-    public static Array readArray(ByteBuffer in) {
-        return array(in, 1);
+    public static @Nullable Object readValue(ByteBuffer in, int type) {
+        return value(in, type, 1);
     }
 
     /** Decodes a map; returns null if the body is malformed. */

@@ -1,0 +1,24 @@
+package io.sluicemq.broker.queue.entry;
+
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.DeliveryConstraint;
+import io.sluicemq.api.Message;
+
+/** Allows one message of a queue. Its sequence number is unique within its priority, and survives paging. */
+record SameMessageConstraint(long queueId, int priority, long sequence) implements DeliveryConstraint {
+
+    @Override
+    public long cost(Message message) {
+        return 1;
+    }
+
+    @Override
+    public boolean allows(Delivery delivery) {
+        return equals(delivery.sameMessage());
+    }
+
+    @Override
+    public String description() {
+        return "message " + sequence;
+    }
+}

@@ -1,0 +1,321 @@
+package io.sluicemq.protocol.amqp010;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
+import io.sluicemq.protocol.amqp010.codec.SegmentFrames;
+import io.sluicemq.protocol.amqp010.codec.Struct;
+import io.sluicemq.protocol.amqp010.codec.StructType;
+import io.sluicemq.protocol.amqp010.message.Amqp010MessageFormat;
+import io.sluicemq.protocol.amqp010.message.TransferHeader;
+import io.sluicemq.protocol.common.ClientError;
+import io.sluicemq.protocol.common.connection.ParkingProducer;
+import io.sluicemq.protocol.common.consumer.SessionTransaction;
+import io.sluicemq.protocol.common.producer.BodyAssembler;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A session's producer. A transfer completes once, when all its queues have stored the message, so a full address
+ * slows every client by withheld completion. Qpid JMS is also stopped by credit for the destination "".
+ */
+@LoopOwned
+final class IncomingTransfers extends ParkingProducer implements BodyAssembler.Listener {
+
+    /** Qpid JMS fails on the "unlimited" value, and on a total above {@link Integer#MAX_VALUE}. */
+    private static final int CREDIT = 1 << 30;
+
+    private static final int REJECT_UNSPECIFIED = 0;
+    private static final int REJECT_UNROUTABLE = 1;
+    private static final String NOT_VALID_BEFORE = "x-qpid-not-valid-before";
+    private static final byte[] EMPTY = {};
+
+    private final Amqp010Session session;
+    private final Amqp010Connection connection;
+    private final OutgoingTransfers outgoing;
+    private final BodyAssembler body;
+    private final boolean qpidJms;
+
+    /** The transfer whose header has not arrived yet. */
+    private SessionInput.@Nullable Command arriving;
+    /** The transfer whose body is being assembled. */
+    private SessionInput.@Nullable Transfer current;
+
+    // Consecutive messages share these strings.
+    private String exchange = "";
+    private String key = "";
+    private int creditUsed;
+
+    IncomingTransfers(Amqp010Session session, Amqp010Connection connection, OutgoingTransfers outgoing) {
+        super(connection, connection.handshake().isQpidJms() ? FlowSupport.SIGNAL_WITH_TIMEOUT : FlowSupport.NONE);
+        this.session = session;
+        this.connection = connection;
+        this.outgoing = outgoing;
+        this.qpidJms = connection.handshake().isQpidJms();
+        this.body = new BodyAssembler(connection, this);
+    }
+
+    // ---- arrival
+
+    void onCommand(long id, Struct fields, boolean last) {
+        arriving = new SessionInput.Command(id, fields);
+        if (last) {
+            onHeader(EMPTY, true);
+        }
+    }
+
+    void onHeader(byte[] segment, boolean last) {
+        SessionInput.Command command = Objects.requireNonNull(arriving);
+        arriving = null;
+        TransferHeader header = TransferHeader.of(segment);
+        header.validate();
+        exchange = command.fields().text("destination", exchange);
+        key = header.delivery().text("routing-key", key);
+        session.commands().submit(
+                new SessionInput.Transfer(command.id(), command.fields(), header, exchange, key, !last));
+        if (session.commands().mustWait() && current == null && isOpen()) {
+            connection.inbound().onHeaderParked(header.properties().number("content-length"));
+        }
+    }
+
+    void onBodyFrame(SegmentFrames.Frame frame, boolean last) {
+        if (arriving != null) {
+            onHeader(EMPTY, false);
+        }
+        if (session.commands().mustWait()) {
+            byte[] part = ByteBufUtil.getBytes(frame.in(), frame.index(), frame.length());
+            session.commands().park(new SessionInput.BodyPart(part, last));
+        } else if (isOpen()) {
+            append(frame.in(), frame.index(), frame.length(), last);
+        }
+    }
+
+    // ---- execution
+
+    void begin(SessionInput.Transfer transfer) {
+        long length = transfer.header().properties().number("content-length");
+        if (!transfer.hasBody()) {
+            publishTransfer(transfer, EMPTY);
+        } else if (checkSize(transfer, length)) {
+            current = transfer;
+            if (session.addPartialBytes(transfer.header().bytes().length)) {
+                body.begin(length > 0 ? (int) length : BodyAssembler.UNKNOWN_LENGTH);
+            }
+        }
+    }
+
+    void append(ByteBuf in, int index, int length, boolean last) {
+        SessionInput.Transfer transfer = Objects.requireNonNull(current);
+        if (checkSize(transfer, (long) body.receivedBytes() + length) && body.append(in, index, length) && last) {
+            publishTransfer(transfer, body.take());
+            endBody();
+        }
+    }
+
+    private void endBody() {
+        if (current != null) {
+            session.addPartialBytes(-current.header().bytes().length);
+            current = null;
+        }
+        body.release();
+    }
+
+    private boolean checkSize(SessionInput.Transfer transfer, long bytes) {
+        long limit = connection.inbound().exceededSizeLimit(bytes);
+        if (limit >= 0) {
+            session.fail(
+                    transfer.id(),
+                    ExecutionError.RESOURCE_LIMIT_EXCEEDED,
+                    "message size " + bytes + " is larger than configured max size " + limit);
+        }
+        return limit < 0;
+    }
+
+    private void publishTransfer(SessionInput.Transfer transfer, byte[] content) {
+        Message message = toMessage(transfer, content);
+        if (message == null) {
+            return;
+        }
+        if (qpidJms && ++creditUsed >= CREDIT / 2 && isFlowActive()) {
+            grant(creditUsed);
+        }
+        TransferCompletion completion =
+                new TransferCompletion(transfer.id(), transfer.fields().number("accept-mode") == 0);
+        SessionTransaction<Subscription> transaction = outgoing.transaction();
+        int queues;
+        if (transaction == null) {
+            queues = publish(message, completion);
+        } else {
+            onPublished(message);
+            queues = transaction.publish(message);
+        }
+        if (queues < 0) {
+            session.fail(transfer.id(), refusal(queues, message));
+        } else if (queues == 0 && !transfer.header().delivery().has("discard-unroutable")) {
+            onUnroutable(transfer, completion);
+        }
+        completion.seal();
+    }
+
+    /** Returns null after ending the session because the message is not allowed. */
+    private @Nullable Message toMessage(SessionInput.Transfer transfer, byte[] content) {
+        TransferHeader header = transfer.header();
+        UserPrincipal user = connection.handshake().user();
+        String claimed;
+        byte[] stored;
+        try {
+            claimed = user.anonymous() ? "" : header.properties().text("user-id", user.name());
+            stored = header.toStoredForm(transfer.exchange());
+        } catch (MalformedInputException e) {
+            session.fail(transfer.id(), ExecutionError.ILLEGAL_ARGUMENT, String.valueOf(e.getMessage()));
+            return null;
+        }
+        if (!claimed.isEmpty() && !claimed.equals(user.name())) {
+            session.fail(
+                    transfer.id(),
+                    ExecutionError.UNAUTHORIZED_ACCESS,
+                    "user-id does not match the authenticated user '" + user.name() + "'");
+            return null;
+        }
+        if (header.delivery().has("immediate")) {
+            session.fail(transfer.id(), ExecutionError.NOT_IMPLEMENTED, "immediate delivery is not supported");
+            return null;
+        }
+        Message message = new Message(
+                Amqp010MessageFormat.INSTANCE,
+                transfer.exchange(),
+                transfer.key(),
+                List.of(),
+                stored,
+                content,
+                header.isPersistent(),
+                header.priority(),
+                header.ttlMillis(),
+                connection.session());
+        if (header.headers().get(NOT_VALID_BEFORE) instanceof Long time && time > loop().currentTimeMillis()) {
+            message.notBefore(time);
+        }
+        return message.group(header.group());
+    }
+
+    /** Qpid JMS never asks for an accept, so only an exception can fail its synchronous send to a missing queue. */
+    private void onUnroutable(SessionInput.Transfer transfer, TransferCompletion completion) {
+        String text = "no queue for routing key '" + transfer.key() + "' on exchange '" + transfer.exchange() + "'";
+        boolean toQueue = transfer.exchange().isEmpty() || transfer.exchange().equals("amq.direct");
+        if (completion.awaitsOutcome) {
+            completion.reject(REJECT_UNROUTABLE, text);
+        } else if (qpidJms && toQueue && transfer.fields().isSync()) {
+            session.fail(transfer.id(), ExecutionError.NOT_FOUND, text);
+        }
+    }
+
+    /** Drops the incomplete transfer of a session that has ended. */
+    void discard() {
+        release();
+        endBody();
+    }
+
+    private final class TransferCompletion extends Completion {
+        private final long id;
+        /** Whether the client expects message.accept or message.reject. */
+        private boolean awaitsOutcome;
+
+        TransferCompletion(long id, boolean awaitsOutcome) {
+            super(connection.loop());
+            this.id = id;
+            this.awaitsOutcome = awaitsOutcome;
+        }
+
+        void reject(int code, String text) {
+            awaitsOutcome = false;
+            session.send(StructType.MESSAGE_REJECT
+                    .builder()
+                    .setRanges("transfers", id, id)
+                    .set("code", code)
+                    .set("text", text));
+        }
+
+        @Override
+        protected void complete(@Nullable BrokerError error) {
+            if (error != null && awaitsOutcome) {
+                reject(REJECT_UNSPECIFIED, ClientError.of(error).description());
+            } else if (error != null) {
+                session.fail(id, error);
+            } else if (awaitsOutcome) {
+                session.send(StructType.MESSAGE_ACCEPT.builder().setRanges("transfers", id, id));
+            }
+            session.complete(id);
+        }
+    }
+
+    // ---- flow control
+
+    /** Resets the credit, because a client that has failed over keeps the credit of its previous session. */
+    void start() {
+        if (qpidJms) {
+            onFlowChanged(false);
+            onFlowChanged(true);
+            session.send(StructType.MESSAGE_SET_FLOW_MODE.builder().set("destination", "").set("flow-mode", 0));
+        }
+    }
+
+    @Override
+    protected void onFlowChanged(boolean active) {
+        if (active) {
+            grant(CREDIT);
+        } else {
+            session.send(StructType.MESSAGE_STOP.builder().set("destination", ""));
+        }
+    }
+
+    private void grant(int messages) {
+        creditUsed = 0;
+        session.send(StructType.MESSAGE_FLOW.builder().set("destination", "").set("unit", 0).set("value", messages));
+    }
+
+    @Override
+    protected boolean isOpen() {
+        return session.isOpen();
+    }
+
+    @Override
+    protected boolean isAloneOnConnection() {
+        return connection.channelCount() == 1 && !session.consumes();
+    }
+
+    @Override
+    public String description() {
+        return "session " + session.channel();
+    }
+
+    @Override
+    protected void close(BrokerError error) {
+        session.fail(Amqp010Session.NO_COMMAND, error);
+    }
+
+    @Override
+    public void onRejected(BrokerError error) {
+        close(error);
+    }
+
+    @Override
+    public void onWaiting() {
+        session.commands().beginRequest();
+    }
+
+    @Override
+    public void onWaitEnded() {
+        session.commands().endRequest();
+    }
+
+    @Override
+    public void onFailed(String reason) {
+        session.fail(Amqp010Session.NO_COMMAND, ExecutionError.RESOURCE_LIMIT_EXCEEDED, reason);
+    }
+}

@@ -1,0 +1,225 @@
+package io.sluicemq.protocol.amqp010.message;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.PortableMessage.Body;
+import io.sluicemq.api.PortableMessage.Property;
+import io.sluicemq.api.value.Binary;
+import io.sluicemq.api.value.FieldValueConverter;
+import io.sluicemq.api.value.UnsignedInteger;
+import io.sluicemq.protocol.amqp010.codec.StructBuilder;
+import io.sluicemq.protocol.amqp010.codec.StructType;
+import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
+import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
+import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
+import io.sluicemq.protocol.common.conversion.QpidBodyConverter;
+import java.nio.ByteBuffer;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/** Converts between AMQP 0-10 messages and the protocol-neutral form, as docs/conversion.md describes. Never fails. */
+final class Amqp010Converter {
+
+    private static final String GROUP_SEQUENCE = "JMSXGroupSeq";
+    private static final String APP_ID = "x-basic-app-id";
+    private static final String JMS_ANNOTATIONS = "x-opt-jms-";
+    private static final String REPLY_TO_TYPE = "x-opt-jms-reply-to";
+    private static final byte TOPIC = 1;
+    /** Marks a body that consists of AMQP 1.0 sections. */
+    private static final String SECTIONS = "x-amqp-1.0-body";
+
+    private static final int UUID_CHARACTERS = 36;
+    private static final int MAX_VBIN16_BYTES = 0xFFFF;
+
+    /** The headers for properties that have no field, or whose value does not fit it. */
+    private static final Map<Property, String> HEADERS = Map.of(
+            Property.SUBJECT, TransferHeader.JMS_TYPE,
+            Property.GROUP_ID, TransferHeader.GROUP_ID,
+            Property.MESSAGE_ID, "x-message-id",
+            Property.CORRELATION_ID, "x-correlation-id",
+            Property.USER_ID, "x-user-id",
+            Property.REPLY_TO, "x-reply-to",
+            Property.CONTENT_TYPE, "x-content-type",
+            Property.CONTENT_ENCODING, "x-content-encoding",
+            Property.REPLY_TO_GROUP_ID, "x-reply-to-group-id");
+
+    private Amqp010Converter() {}
+
+    static PortableMessage toPortable(Message message) {
+        TransferHeader header = TransferHeader.of(message.header());
+        Map<Property, Object> properties = readProperties(header, message);
+        Map<String, @Nullable Object> headers = header.headers().decode();
+        HEADERS.forEach((property, name) -> {
+            if (property != Property.USER_ID && headers.get(name) instanceof String text) {
+                properties.putIfAbsent(property, text);
+                headers.remove(name);
+            }
+        });
+        if (headers.get(GROUP_SEQUENCE) instanceof Integer number) {
+            headers.remove(GROUP_SEQUENCE);
+            properties.put(Property.GROUP_SEQUENCE, new UnsignedInteger.OfInt(Integer.toUnsignedLong(number)));
+        }
+        boolean sections = Boolean.TRUE.equals(headers.remove(SECTIONS));
+        headers.keySet().removeIf(DeadLetterHeaders::isHistory);
+        Map<String, @Nullable Object> annotations = new LinkedHashMap<>(headers);
+        annotations.keySet().removeIf(name -> !name.startsWith("x-"));
+        headers.keySet().removeAll(annotations.keySet());
+        if (header.properties().has("app-id")) {
+            annotations.put(APP_ID, header.text("app-id"));
+        }
+        Body.Data data = new Body.Data(message.body());
+        return new PortableMessage(
+                header.delivery().has("priority") ? header.priority() : null,
+                properties,
+                annotations,
+                headers,
+                message.deaths().isEmpty() ? message.format().senderSuppliedDeaths(message) : message.deaths(),
+                sections ? new Body.Encoded(data) : QpidBodyConverter.decode(data, properties, annotations));
+    }
+
+    private static Map<Property, Object> readProperties(TransferHeader header, Message message) {
+        Map<Property, Object> properties = new EnumMap<>(Property.class);
+        put(properties, Property.MESSAGE_ID, header.messageId());
+        put(properties, Property.CONTENT_TYPE, header.text("content-type"));
+        put(properties, Property.CONTENT_ENCODING, header.text("content-encoding"));
+        if (header.text("correlation-id") instanceof String text) {
+            byte[] id = header.properties().binary("correlation-id");
+            properties.put(Property.CORRELATION_ID, Arrays.equals(id, text.getBytes(UTF_8)) ? text : new Binary(id));
+        }
+        if (header.properties().has("user-id")) {
+            properties.put(Property.USER_ID, new Binary(header.properties().binary("user-id")));
+        }
+        String replyTo = QpidAddressConverter.toPlain(
+                new String(header.replyTo().binary("exchange"), UTF_8),
+                new String(header.replyTo().binary("routing-key"), UTF_8));
+        put(properties, Property.REPLY_TO, replyTo.isEmpty() ? null : replyTo);
+        if (header.timeMillis("timestamp") > 0) {
+            properties.put(Property.CREATION_TIME, Instant.ofEpochMilli(header.timeMillis("timestamp")));
+        }
+        if (header.timeMillis("expiration") > 0 && message.ttlMillis() != Message.NO_TTL) {
+            properties.put(Property.EXPIRY_TIME, Instant.ofEpochMilli(header.timeMillis("expiration")));
+        }
+        return properties;
+    }
+
+    private static void put(Map<Property, Object> properties, Property property, @Nullable Object value) {
+        if (value != null) {
+            properties.put(property, value);
+        }
+    }
+
+    static ForeignMessageCache.Converted<byte[]> fromPortable(Message message, PortableMessage portable) {
+        QpidBodyConverter.Content content = QpidBodyConverter.encode(portable);
+        StructBuilder fields = StructType.MESSAGE_PROPERTIES.builder().set("content-length", content.body().length());
+        Map<String, @Nullable Object> headers = new LinkedHashMap<>(portable.annotations());
+        headers.keySet().removeIf(name -> name.startsWith(JMS_ANNOTATIONS));
+        if (headers.get(APP_ID) instanceof String id && setBinary(fields, "app-id", id)) {
+            headers.remove(APP_ID);
+        }
+        headers.putAll(portable.headers());
+        Map<Property, Object> properties = new EnumMap<>(Property.class);
+        properties.putAll(portable.properties());
+        put(properties, Property.CONTENT_TYPE, content.contentType());
+        properties.forEach((property, value) -> {
+            if (!setField(fields, property, value, portable) && HEADERS.get(property) instanceof String name) {
+                headers.put(name, value);
+            }
+        });
+        if (portable.get(Property.GROUP_SEQUENCE) instanceof UnsignedInteger number) {
+            headers.put(GROUP_SEQUENCE, (int) number.value());
+        }
+        if (content.sections()) {
+            headers.put(SECTIONS, true);
+        }
+        DeadLetterHeaders.write(portable.deaths(), headers::put);
+        fields.set("application-headers", headers);
+        return new ForeignMessageCache.Converted<>(
+                TransferHeader.encode(deliveryProperties(message, portable), fields), content.body());
+    }
+
+    private static StructBuilder deliveryProperties(Message message, PortableMessage portable) {
+        int priority = Objects.requireNonNullElse(portable.priority(), TransferHeader.DEFAULT_PRIORITY);
+        StructBuilder delivery = StructType.DELIVERY_PROPERTIES
+                .builder()
+                .set("priority", Math.min(priority, TransferHeader.MAX_PRIORITY))
+                .set("delivery-mode", message.durable() ? TransferHeader.PERSISTENT : TransferHeader.NON_PERSISTENT)
+                .set("exchange", message.exchange())
+                .set("routing-key", message.routingKey());
+        if (message.ttlMillis() != Message.NO_TTL) {
+            delivery.set("ttl", message.ttlMillis());
+        }
+        if (portable.get(Property.CREATION_TIME) instanceof Instant time) {
+            delivery.set("timestamp", time.toEpochMilli());
+        }
+        if (portable.get(Property.EXPIRY_TIME) instanceof Instant time) {
+            delivery.set("expiration", time.toEpochMilli());
+        }
+        return delivery;
+    }
+
+    /** Returns whether a field now holds the whole value. */
+    private static boolean setField(StructBuilder fields, Property property, Object value, PortableMessage message) {
+        return switch (property) {
+            case MESSAGE_ID -> setMessageId(fields, value);
+            case CORRELATION_ID -> setBinary(fields, "correlation-id", value);
+            case USER_ID -> setBinary(fields, "user-id", value);
+            case CONTENT_TYPE -> setText(fields, "content-type", value.toString());
+            case CONTENT_ENCODING -> setText(fields, "content-encoding", value.toString());
+            case REPLY_TO -> setReplyTo(fields, value.toString(), message);
+            default -> false;
+        };
+    }
+
+    /** An ID that is not a UUID is replaced by a name-based one, because JMS applications expect an ID. */
+    private static boolean setMessageId(StructBuilder fields, Object id) {
+        UUID exact = parseUuid(id.toString());
+        UUID uuid = exact == null ? UUID.nameUUIDFromBytes(bytesOf(id)) : exact;
+        ByteBuffer bytes = ByteBuffer.allocate(2 * Long.BYTES);
+        bytes.putLong(uuid.getMostSignificantBits()).putLong(uuid.getLeastSignificantBits());
+        fields.set("message-id", bytes.array());
+        return exact != null;
+    }
+
+    private static @Nullable UUID parseUuid(String id) {
+        String digits = id.startsWith("ID:") ? id.substring("ID:".length()) : id;
+        try {
+            return digits.length() == UUID_CHARACTERS ? UUID.fromString(digits) : null;
+        } catch (IllegalArgumentException e) {
+            return null;
+        }
+    }
+
+    private static boolean setReplyTo(StructBuilder fields, String address, PortableMessage message) {
+        boolean topic = message.annotations().get(REPLY_TO_TYPE) instanceof Byte type && type == TOPIC;
+        QpidAddressConverter.Route route = QpidAddressConverter.toRoute(address, topic);
+        StructBuilder replyTo = StructType.REPLY_TO.builder();
+        boolean fits = setText(replyTo, "exchange", route.exchange()) && setText(replyTo, "routing-key", route.key());
+        fields.set("reply-to", fits ? replyTo.encode() : null);
+        return fits;
+    }
+
+    private static boolean setText(StructBuilder fields, String name, String text) {
+        boolean fits = FieldValueConverter.fitsShortString(text);
+        fields.set(name, fits ? text : null);
+        return fits;
+    }
+
+    private static boolean setBinary(StructBuilder fields, String name, Object value) {
+        byte[] bytes = bytesOf(value);
+        boolean fits = bytes.length <= MAX_VBIN16_BYTES;
+        fields.set(name, fits ? bytes : null);
+        return fits;
+    }
+
+    private static byte[] bytesOf(Object value) {
+        return value instanceof Binary binary ? binary.bytes() : value.toString().getBytes(UTF_8);
+    }
+}

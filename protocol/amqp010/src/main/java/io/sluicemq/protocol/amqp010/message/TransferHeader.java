@@ -1,0 +1,147 @@
+package io.sluicemq.protocol.amqp010.message;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.protocol.amqp010.codec.EncodedMap;
+import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
+import io.sluicemq.protocol.amqp010.codec.Struct;
+import io.sluicemq.protocol.amqp010.codec.StructBuilder;
+import io.sluicemq.protocol.amqp010.codec.StructType;
+import java.nio.ByteBuffer;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** A view of a header segment, which is a sequence of size-prefixed structs. An absent struct has no fields. */
+public record TransferHeader(byte[] bytes, Struct delivery, Struct properties) {
+
+    public static final int MAX_PRIORITY = 9;
+
+    static final int NON_PERSISTENT = 1;
+    static final int PERSISTENT = 2;
+    static final int DEFAULT_PRIORITY = 4;
+    static final String JMS_TYPE = "x-jms-type";
+    static final String GROUP_ID = "JMSXGroupID";
+
+    /** The offset of a struct's packing flags, after its size and type code. */
+    private static final int FLAGS_OFFSET = 6;
+
+    private static final int REDELIVERED_FLAG = 1 << 2;
+    private static final int TTL_FLAG = 1 << 5;
+    /** The specification counts seconds and Qpid JMS milliseconds. This is the year 5138 or 1973 respectively. */
+    private static final long MIN_EPOCH_MILLIS = 100_000_000_000L;
+
+    private static final Struct NO_DELIVERY = new Struct(StructType.DELIVERY_PROPERTIES, new byte[0], 0, 0);
+    private static final Struct NO_PROPERTIES = new Struct(StructType.MESSAGE_PROPERTIES, new byte[0], 0, 0);
+
+    /** Locates the structs, or throws {@link MalformedInputException}. */
+    public static TransferHeader of(byte[] bytes) {
+        Struct delivery = NO_DELIVERY;
+        Struct properties = NO_PROPERTIES;
+        ByteBuffer in = ByteBuffer.wrap(bytes);
+        while (in.hasRemaining()) {
+            int size = in.remaining() < Integer.BYTES ? 0 : in.getInt();
+            if (size < 2 * Short.BYTES || size > in.remaining()) {
+                throw new MalformedInputException("invalid struct size in a message header");
+            }
+            int end = in.position() + size;
+            int code = in.getChar();
+            if (code == StructType.DELIVERY_PROPERTIES.code() && delivery == NO_DELIVERY) {
+                delivery = new Struct(StructType.DELIVERY_PROPERTIES, bytes, in.position(), end);
+            } else if (code == StructType.MESSAGE_PROPERTIES.code() && properties == NO_PROPERTIES) {
+                properties = new Struct(StructType.MESSAGE_PROPERTIES, bytes, in.position(), end);
+            } else {
+                throw new MalformedInputException("unsupported or repeated struct " + code + " in a message header");
+            }
+            in.position(end);
+        }
+        return new TransferHeader(bytes, delivery, properties);
+    }
+
+    /** Encodes a header in the stored form, which has both structs in this order. */
+    public static byte[] encode(StructBuilder delivery, StructBuilder properties) {
+        byte[] first = delivery.encode();
+        byte[] second = properties.encode();
+        return ByteBuffer.allocate(2 * Integer.BYTES + first.length + second.length)
+                .putInt(first.length)
+                .put(first)
+                .putInt(second.length)
+                .put(second)
+                .array();
+    }
+
+    /** Throws {@link MalformedInputException} for values that would make a consumer's decoder fail. */
+    public void validate() {
+        long mode = delivery.has("delivery-mode") ? delivery.number("delivery-mode") : NON_PERSISTENT;
+        if (priority() > MAX_PRIORITY || (mode != NON_PERSISTENT && mode != PERSISTENT)) {
+            throw new MalformedInputException("invalid priority or delivery-mode");
+        }
+        if (properties.has("reply-to")) {
+            replyTo();
+        }
+        headers().validate();
+    }
+
+    boolean isInStoredForm() {
+        return properties != NO_PROPERTIES && bytes[FLAGS_OFFSET - 1] == (byte) StructType.DELIVERY_PROPERTIES.code();
+    }
+
+    /** Returns the header in the stored form, with the exchange set. A header from Qpid JMS needs no change. */
+    public byte[] toStoredForm(String exchange) {
+        if (isInStoredForm() && delivery.has("exchange") && exchange.equals(delivery.text("exchange", exchange))) {
+            return bytes;
+        }
+        return encode(delivery.toBuilder().set("exchange", exchange), properties.toBuilder());
+    }
+
+    /** Returns whether a stored header has a field that depends on the delivery, without parsing it. */
+    static boolean variesByDelivery(byte[] stored) {
+        return (stored[FLAGS_OFFSET] & (REDELIVERED_FLAG | TTL_FLAG)) != 0;
+    }
+
+    public EncodedMap headers() {
+        return properties.map("application-headers");
+    }
+
+    public boolean isPersistent() {
+        return delivery.number("delivery-mode") == PERSISTENT;
+    }
+
+    public int priority() {
+        return delivery.has("priority") ? (int) delivery.number("priority") : DEFAULT_PRIORITY;
+    }
+
+    /** Returns the time-to-live, limited so that adding the current time cannot overflow. */
+    public long ttlMillis() {
+        long ttl = delivery.number("ttl");
+        return ttl > 0 ? Math.min(ttl, Long.MAX_VALUE / 2) : Message.NO_TTL;
+    }
+
+    public @Nullable String group() {
+        return headers().get(GROUP_ID) instanceof String group ? group : null;
+    }
+
+    Struct replyTo() {
+        return properties.struct("reply-to", StructType.REPLY_TO);
+    }
+
+    /** Returns a delivery property in epoch milliseconds; 0 if it is absent. */
+    long timeMillis(String field) {
+        long time = Math.max(0, delivery.number(field));
+        return time < MIN_EPOCH_MILLIS ? TimeUnit.SECONDS.toMillis(time) : time;
+    }
+
+    /** Returns the message ID as Qpid JMS presents it. */
+    @Nullable
+    String messageId() {
+        ByteBuffer id = ByteBuffer.wrap(properties.binary("message-id"));
+        return id.hasRemaining() ? "ID:" + new UUID(id.getLong(), id.getLong()) : null;
+    }
+
+    /** Returns a message property as text, with invalid UTF-8 replaced; null if it is absent. */
+    @Nullable
+    String text(String field) {
+        return properties.has(field) ? new String(properties.binary(field), UTF_8) : null;
+    }
+}

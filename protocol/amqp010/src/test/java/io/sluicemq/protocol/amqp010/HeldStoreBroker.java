@@ -1,0 +1,138 @@
+package io.sluicemq.protocol.amqp010;
+
+import io.sluicemq.api.Authenticator;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.Protocol;
+import io.sluicemq.api.SaslExchange;
+import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.config.BrokerConfig;
+import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.protocol.common.ProtocolContext;
+import io.sluicemq.protocol.common.ProtocolSettings;
+import io.sluicemq.store.JournalOptions;
+import io.sluicemq.store.sim.ManualWorkerScheduler;
+import io.sluicemq.store.sim.SimulatedDisk;
+import io.sluicemq.testkit.ManualLoopGroup;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SplittableRandom;
+
+/** The real broker and journal on manually driven loops. A test can hold the disk and a completion participant. */
+final class HeldStoreBroker implements Authenticator {
+
+    static final int MAX_MESSAGE_BYTES = 3 << 20;
+
+    final ManualLoopGroup loops = new ManualLoopGroup(2);
+    /** The completions that the participant is holding. */
+    final ArrayDeque<Completion> held = new ArrayDeque<>();
+
+    final Protocol protocol;
+    boolean participantHolds;
+
+    private final SimulatedDisk disk;
+    private final ManualWorkerScheduler workers = new ManualWorkerScheduler(loops::nanoTime);
+    private final BrokerEngine engine;
+    private boolean storeHeld;
+    private int connections;
+
+    HeldStoreBroker() {
+        this(new SimulatedDisk());
+    }
+
+    private HeldStoreBroker(SimulatedDisk disk) {
+        this.disk = disk;
+        Amqp010Provider provider = new Amqp010Provider();
+        BrokerConfig config = new BrokerConfig(List.of("/"), 1L << 30)
+                .withFormats(List.of(provider.format()))
+                .withParticipant((_, completion) -> {
+                    if (participantHolds) {
+                        completion.addPending();
+                        held.add(completion);
+                    }
+                });
+        JournalOptions options = JournalOptions.defaults()
+                .withSegmentBytes(64 << 10)
+                .withBuffers(8, 16 << 10)
+                .withReads(1, 4, 64 << 10, 16 << 10);
+        try {
+            RecoveredBrokerState store = RecoveredBrokerState.open(disk, options, workers);
+            engine = new BrokerEngine(config, List.of(loops.get(0), loops.get(1)), store, _ -> {});
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        Duration minute = Duration.ofMinutes(1);
+        ProtocolSettings settings = new ProtocolSettings(
+                "1", Set.of("/"), 16, 4096, minute, minute, MAX_MESSAGE_BYTES, 1 << 20, 100, false, _ -> null);
+        protocol = provider.create(new ProtocolContext(engine, this, settings));
+        settle();
+    }
+
+    /** Returns a connection with an attached session. Connections alternate between the loops. */
+    WirePeer connect() {
+        return connect(Map.of());
+    }
+
+    WirePeer connect(Map<String, Object> clientProperties) {
+        WirePeer peer = new WirePeer(this, loops.get(connections++ % 2));
+        peer.open(clientProperties);
+        peer.attach("session-" + connections, 0);
+        return peer;
+    }
+
+    void holdStore() {
+        storeHeld = true;
+    }
+
+    void releaseStore() {
+        storeHeld = false;
+        settle();
+    }
+
+    /** Runs until everything is idle and batched completions are sent. */
+    void settle() {
+        for (int round = 0; round < 3; round++) {
+            do {
+                loops.runAll();
+            } while (!storeHeld && workers.runAll());
+            loops.advance(CompletionTracker.BATCH_NANOS);
+        }
+    }
+
+    /** Loses everything that is not synced, and restarts. */
+    HeldStoreBroker crash() {
+        disk.crash(new SplittableRandom(1), SimulatedDisk.Loss.ALL);
+        return new HeldStoreBroker(disk);
+    }
+
+    BrokerCounters counters() {
+        var counters = engine.counters();
+        settle();
+        return counters.join();
+    }
+
+    @Override
+    public List<String> mechanisms(Peer peer) {
+        return List.of("PLAIN");
+    }
+
+    @Override
+    public SaslExchange begin(String mechanism, Peer peer, Loop on) {
+        return (_, reply) -> reply.onSuccess(new SaslStep.Success(UserPrincipal.named("guest", UserAccess.ALL), null));
+    }
+
+    @Override
+    public void renew(UserPrincipal user, byte[] secret, Peer peer, Loop on, Callback<UserPrincipal> reply) {
+        throw new AssertionError("AMQP 0-10 cannot renew a secret");
+    }
+}
