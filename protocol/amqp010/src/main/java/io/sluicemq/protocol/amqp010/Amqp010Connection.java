@@ -18,6 +18,7 @@ import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import io.sluicemq.protocol.common.connection.ReadPauseTracker;
+import java.util.BitSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -46,6 +47,9 @@ final class Amqp010Connection extends ProtocolConnection {
     private final Amqp010Handshake handshake;
     private final SegmentAssembler controls = new SegmentAssembler(MAX_CONTROL_BYTES);
     private final Map<Integer, Amqp010Session> sessions = new TreeMap<>();
+    /** The channels whose session the broker has ended. Their input is discarded until the client confirms that. */
+    private final BitSet ended = new BitSet();
+
     private boolean started;
 
     Amqp010Connection(TransportConnection transport, ProtocolContext context, SessionNameRegistry names) {
@@ -90,7 +94,7 @@ final class Amqp010Connection extends ProtocolConnection {
             }
         } else if (phase() == Phase.HANDSHAKE) {
             throw new MalformedInputException("command before connection.open");
-        } else if (running()) {
+        } else if (running() && !ended.get(frame.channel())) {
             Amqp010Session session = sessions.get(frame.channel());
             if (session != null) {
                 session.onFrame(frame);
@@ -145,7 +149,9 @@ final class Amqp010Connection extends ProtocolConnection {
             }
         } else if (session != null) {
             session.onControl(control);
-        } else if (control.type() != StructType.SESSION_DETACHED) {
+        } else if (control.type() == StructType.SESSION_DETACHED) {
+            ended.clear(channel);
+        } else if (!ended.get(channel)) {
             byte[] name = control.type() == StructType.SESSION_DETACH ? control.binary("name") : new byte[0];
             sendDetached(channel, name, Amqp010Session.NOT_ATTACHED);
         }
@@ -161,6 +167,7 @@ final class Amqp010Connection extends ProtocolConnection {
         } else {
             Amqp010Session session = new Amqp010Session(this, channel, name);
             sessions.put(channel, session);
+            ended.clear(channel);
             pauses().add(ReadPauseTracker.Reason.HANDSHAKE);
             names.add(keyOf(name), loop(), unique -> {
                 pauses().remove(ReadPauseTracker.Reason.HANDSHAKE);
@@ -181,6 +188,12 @@ final class Amqp010Connection extends ProtocolConnection {
     /** Frees a channel, and returns false if another session has already taken it. */
     boolean unmap(int channel, Amqp010Session session) {
         return sessions.remove(channel, session);
+    }
+
+    /** Frees a channel on which the client may still have input in flight. */
+    void discardInput(int channel) {
+        sessions.remove(channel);
+        ended.set(channel);
     }
 
     void sendDetached(int channel, byte[] name, int code) {

@@ -22,6 +22,7 @@ import io.sluicemq.protocol.common.connection.ConnectionReport;
 import io.sluicemq.protocol.common.connection.FramedBody;
 import io.sluicemq.protocol.common.connection.InboundFlowControl;
 import io.sluicemq.protocol.common.connection.ProtocolChannel;
+import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.function.Consumer;
@@ -412,16 +413,17 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
         detach();
     }
 
-    /** The channel stays mapped, and discards input, until the client's session.detached. */
     private void detach() {
         if (!detaching) {
             send(StructType.SESSION_DETACH.builder().set("name", name));
+            connection.discardInput(channel);
         }
         end();
     }
 
     private void refuse(int code) {
         connection.sendDetached(channel, name, code);
+        connection.discardInput(channel);
         end();
     }
 
@@ -442,6 +444,9 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
 
     @Override
     public boolean stop() {
+        if (connection.phase() == ProtocolConnection.Phase.CLOSING_BY_PEER) {
+            flushCompletions();
+        }
         boolean wasOpen = open;
         open = false;
         if (wasOpen) {

@@ -286,7 +286,7 @@ final class OutgoingTransfers {
             transaction = null;
         }
         unacked.removeUpTo(Long.MAX_VALUE, (_, delivery, _) -> delivery.settle(Outcome.REQUEUED));
-        // The session stays reachable until the client responds, so drop the arrays.
+        // Parked publishes keep the session reachable, so drop the arrays.
         unacked = new UnackedDeliveries<>();
         incomplete = new UnackedDeliveries<>();
         browsed = new UnackedDeliveries<>();

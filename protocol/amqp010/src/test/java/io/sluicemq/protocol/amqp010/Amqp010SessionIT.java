@@ -137,7 +137,7 @@ class Amqp010SessionIT {
         jms.send(StructType.QUEUE_DECLARE
                 .builder()
                 .set("queue", "full")
-                .set("arguments", Map.of("x-qpid-capacity", 100_000)));
+                .set("arguments", Map.of("x-max-length", 1, "x-overflow", "block")));
         jms.publish("", "full", false, "x".repeat(70_000));
         long blocked = jms.publish("", "full", false, "x".repeat(70_000));
         assertThat(jms.isComplete(jms.publish("", "q", false, "other"))).isTrue();
