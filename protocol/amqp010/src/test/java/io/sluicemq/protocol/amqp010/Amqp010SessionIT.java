@@ -134,10 +134,7 @@ class Amqp010SessionIT {
     @Test
     void shouldPauseAProducerByCreditAndByWithheldCompletion() {
         WirePeer jms = broker.connect(Map.of("qpid.session_flow", 1, "qpid.client_version", "6.4.0"));
-        jms.send(StructType.QUEUE_DECLARE
-                .builder()
-                .set("queue", "full")
-                .set("arguments", Map.of("x-max-length", 1, "x-overflow", "block")));
+        jms.declare("full");
         jms.publish("", "full", false, "x".repeat(70_000));
         long blocked = jms.publish("", "full", false, "x".repeat(70_000));
         assertThat(jms.isComplete(jms.publish("", "q", false, "other"))).isTrue();

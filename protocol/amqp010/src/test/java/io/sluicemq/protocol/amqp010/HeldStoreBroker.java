@@ -9,6 +9,8 @@ import io.sluicemq.api.SaslStep;
 import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.Loop;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.metrics.BrokerCounters;
@@ -54,6 +56,8 @@ final class HeldStoreBroker implements Authenticator {
         this.disk = disk;
         Amqp010Provider provider = new Amqp010Provider();
         BrokerConfig config = new BrokerConfig(List.of("/"), 1L << 30)
+                .withAddressSettings(new AddressSettings(List.of(
+                        new AddressSettings.Rule("full", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))))
                 .withFormats(List.of(provider.format()))
                 .withParticipant((_, completion) -> {
                     if (participantHolds) {

@@ -142,7 +142,7 @@ class QpidAmqp010Test {
                 .priority(200)
                 .messageId("order-1")
                 .expiration("600000")
-                .replyTo("/exchanges/amq.topic/a%20b")
+                .replyTo("/exchanges/amq.topic/a%2Eb")
                 .headers(Map.of("price", new BigDecimal("1.5"), "time", new Date(0), "long", "x".repeat(70_000)))
                 .build();
         lab.send(name, properties, "m");
@@ -153,6 +153,6 @@ class QpidAmqp010Test {
         assertThat(message.getJMSExpiration()).isPositive();
         assertThat(message.getStringProperty("x-message-id")).isEqualTo("order-1");
         assertThat(message.getStringProperty("price")).isEqualTo("1.5");
-        assertThat(((AMQDestination) message.getJMSReplyTo()).getSubject()).isEqualTo("a b");
+        assertThat(((AMQDestination) message.getJMSReplyTo()).getSubject()).isEqualTo("a.b");
     }
 }
