@@ -12,7 +12,6 @@ import io.sluicemq.store.replica.ReplicaListener;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.UUID;
 
 /** Turns one member of a cluster that has lost its majority into a new cluster. The caller locks the directory. */
 public final class ForcedRecovery {
@@ -47,7 +46,7 @@ public final class ForcedRecovery {
         // Without its log the old member cannot vote. After a crash, recovery can be run again.
         Path setAside = files.setAside(files.raft());
         files.createReplica(documents);
-        var identity = MemberIdentity.create(UUID.randomUUID(), old.node(), MemberIdentity.Stage.MEMBER);
+        MemberIdentity identity = old.recovered();
         new RaftDirectory(files, identity.clusterId()).format(StoredMembership.ofFounder(identity.memberId()));
         files.writeIdentity(identity);
         return "Node " + old.node() + " is now the only member of cluster " + identity.clusterId()

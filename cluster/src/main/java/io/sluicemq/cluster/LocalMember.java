@@ -47,6 +47,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         JOIN_INTERRUPTED,
         RUNNING,
         REMOVED,
+        FOREIGN,
         CORRUPT,
         STOPPED
     }
@@ -263,6 +264,10 @@ final class LocalMember implements RaftEvents, ReplicaListener {
             if (monitor.peers().stream().map(monitor::latest).anyMatch(this::isRemovedAccordingTo)) {
                 stop(Phase.REMOVED);
                 LogEvent.CLUSTER_NOT_A_MEMBER.log(LOG, "This node was {}", report().problem());
+            } else if (monitor.hasForeignMajority(member)) {
+                // The only member of another cluster would otherwise elect itself and serve this cluster's clients.
+                stop(Phase.FOREIGN);
+                LogEvent.CLUSTER_NOT_A_MEMBER.log(LOG, "This node is {}", report().problem());
             } else if (!server.isHealthy()) {
                 LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, "Replication stopped; verifying the log and restarting");
                 stopRaft(Phase.STARTING);
@@ -379,7 +384,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                 switch (now) {
                     case UNJOINED, JOIN_INTERRUPTED, REMOVED -> NodeState.UNJOINED;
                     case STARTING, COPYING -> NodeState.CATCHING_UP;
-                    case CORRUPT, STOPPED -> NodeState.FAILED;
+                    case FOREIGN, CORRUPT, STOPPED -> NodeState.FAILED;
                     case RUNNING -> role(server);
                 };
         return new NodeReport(
@@ -420,6 +425,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
             case UNJOINED -> "not a cluster member; run 'sluicemq cluster init' once, or 'add' or 'replace' it";
             case JOIN_INTERRUPTED -> "waiting for a leader to complete its join";
             case REMOVED -> "removed from the cluster";
+            case FOREIGN -> "using the data directory of another cluster; empty the directory and replace the node";
             case STARTING -> "verifying its files";
             case CORRUPT, STOPPED -> "stopped";
             case COPYING, RUNNING -> state == NodeState.CATCHING_UP ? "catching up with the leader" : "";

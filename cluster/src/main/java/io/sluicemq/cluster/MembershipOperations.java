@@ -81,6 +81,10 @@ final class MembershipOperations {
 
     private boolean awaitsJoining(String node) {
         NodeReport peer = monitor.query(node);
+        if (peer.state() == NodeState.UNREACHABLE) {
+            // The first TLS handshake of a process can time out on a busy host.
+            peer = monitor.query(node);
+        }
         if (!peer.clusterId().isEmpty()) {
             throw new IllegalStateException("node " + node + " already belongs to cluster " + peer.clusterId()
                     + "; run 'sluicemq cluster add " + self + "' or 'replace " + self + "' there");
@@ -272,7 +276,12 @@ final class MembershipOperations {
         if (!peer.votesAs(id)) {
             throw new IllegalStateException("node " + ClusterStatusView.describe(target, peer, local.report()));
         }
-        leadership.transfer(raft, id, "an operator requested a transfer to node " + target);
+        try {
+            leadership.transfer(raft, id, "an operator requested a transfer to node " + target);
+        } catch (IOException e) {
+            // The election may still succeed. Ratis also lets the timer of an earlier transfer fail this one.
+            await(() -> target.equals(raft.leader()), electionWait, PeerPayload.describe(e));
+        }
     }
 
     Optional<String> stopObjection(String node) {

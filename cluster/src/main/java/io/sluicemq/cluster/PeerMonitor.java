@@ -6,6 +6,7 @@ import io.sluicemq.cluster.net.PeerConnection;
 import io.sluicemq.cluster.net.PeerNetwork;
 import io.sluicemq.cluster.net.PeerPayload;
 import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.storage.MemberIdentity;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -59,6 +60,15 @@ final class PeerMonitor implements AutoCloseable {
     NodeReport latest(String node) {
         Probe probe = probes.get(node);
         return probe != null ? probe.report : node.equals(self) ? local.get() : UNCONFIGURED;
+    }
+
+    /** Returns whether most configured nodes are working members of a cluster that is unrelated to the member's. */
+    boolean hasForeignMajority(MemberIdentity member) {
+        long foreign = probes.values().stream()
+                .map(probe -> probe.report)
+                .filter(peer -> peer.votesAs(peer.memberId()) && !member.isRelatedTo(peer.clusterId()))
+                .count();
+        return foreign > (probes.size() + 1) / 2;
     }
 
     /** Asks a node for its report now. */

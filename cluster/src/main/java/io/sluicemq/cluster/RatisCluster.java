@@ -144,6 +144,9 @@ public final class RatisCluster implements Cluster {
         long deadline = System.nanoTime() + timeout.toNanos();
         try (PeerConnection connection = network.connect(leader, PeerRequest.APPLICATION)) {
             return connection.call(PeerRequest.APPLICATION, request.length, out -> out.write(request), () -> {
+                if (!leader.equals(status().leader())) {
+                    throw new IOException("node " + leader + " is no longer the leader");
+                }
                 if (System.nanoTime() - deadline > 0) {
                     throw new SocketTimeoutException("the leader did not respond in " + timeout.toMillis() + " ms");
                 }

@@ -5,7 +5,7 @@ public enum PeerRequest {
     APPEND_ENTRIES,
     REQUEST_VOTE,
     START_ELECTION,
-    /** Tells a follower where the leader's log starts. */
+    /** Tells a follower which entry it must have applied to continue from the leader's log. */
     CATCH_UP,
     STATUS,
     JOIN,

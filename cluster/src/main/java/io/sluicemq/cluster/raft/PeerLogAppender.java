@@ -7,6 +7,8 @@ import io.sluicemq.cluster.net.PeerRequest;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import java.io.IOException;
 import java.util.Comparator;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
@@ -19,6 +21,7 @@ import org.apache.ratis.server.leader.LogAppenderBase;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.raftlog.RaftLogIOException;
+import org.apache.ratis.util.LifeCycle;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -75,7 +78,8 @@ final class PeerLogAppender extends LogAppenderBase {
             wakeUps.drainPermits();
             TermIndex logStart = shouldNotifyToInstallSnapshot();
             if (logStart != null) {
-                requestCatchUp(connection, logStart);
+                // An append names its preceding entry, which is known if it is in the log or ends the snapshot.
+                requestCatchUp(connection, Objects.requireNonNullElse(getPrevious(logStart.getIndex()), logStart));
             } else if (shouldSendAppendEntries()) {
                 append(connection);
             } else {
@@ -84,14 +88,14 @@ final class PeerLogAppender extends LogAppenderBase {
         }
     }
 
-    private void requestCatchUp(PeerConnection connection, TermIndex logStart)
+    private void requestCatchUp(PeerConnection connection, TermIndex required)
             throws IOException, InterruptedException {
-        byte[] request = newInstallSnapshotNotificationRequest(logStart).toByteArray();
+        byte[] request = newInstallSnapshotNotificationRequest(required).toByteArray();
         long applied = PeerPayload.decode(connection.call(PeerRequest.CATCH_UP, request)).readLong();
         if (getLeaderState().isFollowerBootstrapping(getFollower())) {
             getFollower().updateLastRpcResponseTime();
         }
-        if (applied < logStart.getIndex()) {
+        if (applied < required.getIndex()) {
             Thread.sleep(RETRY_MILLIS);
             return;
         }
@@ -137,6 +141,16 @@ final class PeerLogAppender extends LogAppenderBase {
             return request.getEntriesList().getLast().getIndex();
         }
         return request.hasPreviousLog() ? request.getPreviousLog().getIndex() : RaftLog.INVALID_LOG_INDEX;
+    }
+
+    /**
+     * Does not wait for the thread. A leader that steps down would wait while it holds the server's lock, which the
+     * thread may need. A late request is harmless, because it carries the old term.
+     */
+    @Override
+    public CompletableFuture<LifeCycle.State> stopAsync() {
+        super.stopAsync();
+        return CompletableFuture.completedFuture(LifeCycle.State.CLOSING);
     }
 
     @Override

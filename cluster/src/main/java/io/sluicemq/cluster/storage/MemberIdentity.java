@@ -27,6 +27,17 @@ public record MemberIdentity(UUID clusterId, String memberId, Stage stage) {
         return nodeOf(memberId);
     }
 
+    /** Returns the identity after forced recovery. The new cluster ID keeps the first half of the old one. */
+    public MemberIdentity recovered() {
+        UUID successor = new UUID(clusterId.getMostSignificantBits(), UUID.randomUUID().getLeastSignificantBits());
+        return create(successor, node(), Stage.MEMBER);
+    }
+
+    /** Returns whether a cluster is this one, or is connected to it by forced recovery. */
+    public boolean isRelatedTo(String otherClusterId) {
+        return otherClusterId.regionMatches(0, clusterId.toString(), 0, "00000000-0000-0000".length());
+    }
+
     public MemberIdentity asMember() {
         return new MemberIdentity(clusterId, memberId, Stage.MEMBER);
     }

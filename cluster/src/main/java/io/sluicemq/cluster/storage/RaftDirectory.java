@@ -15,6 +15,9 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 
 /** The storage of Ratis, together with the records that prove it complete. */
 public final class RaftDirectory {
+    /** Ratis keeps an index record on the heap for every entry of its log. */
+    private static final long MAX_RETAINED_ENTRIES = 200_000;
+
     private final MemberFiles files;
     private final Path current;
     private final Path highWaterFile;
@@ -167,7 +170,8 @@ public final class RaftDirectory {
             // Ratis may have renamed or deleted the file, in which case the length is 0.
             bytes += segment.path().toFile().length();
             long last = segment.last();
-            if (last >= 0 && last < markerIndex && (last < neededIndex || bytes > retainedBytes)) {
+            boolean overLimit = bytes > retainedBytes || markerIndex - segment.first() > MAX_RETAINED_ENTRIES;
+            if (last >= 0 && last < markerIndex && (last < neededIndex || overLimit)) {
                 return last;
             }
         }

@@ -1,0 +1,198 @@
+package io.sluicemq.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.admin.ClusterStatus;
+import io.sluicemq.api.admin.ClusterStatus.NodeState;
+import io.sluicemq.cluster.ClusterOptions.MutualTls;
+import io.sluicemq.cluster.ClusterOptions.NodeAddress;
+import io.sluicemq.cluster.storage.MemberFiles;
+import io.sluicemq.cluster.storage.MemberIdentity;
+import io.sluicemq.store.replica.Epoch;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+import org.awaitility.Awaitility;
+
+/** Cluster nodes without brokers, in this JVM, on loopback ports. */
+final class LocalNodes implements AutoCloseable {
+    /** Below the ephemeral range, so that no outgoing connection takes the port of a stopped node. */
+    private static final AtomicInteger NEXT_PORT = new AtomicInteger(10_000 + new Random().nextInt(20_000));
+
+    private final Path root;
+    private final Map<String, Node> nodes = new TreeMap<>();
+    private final NodeAddress nowhere = new NodeAddress("127.0.0.1", 1, 1, 1);
+    private final List<String> fatal = new CopyOnWriteArrayList<>();
+
+    LocalNodes(Path root, String... names) {
+        this.root = root;
+        for (String name : names) {
+            nodes.put(name, new Node(name));
+        }
+    }
+
+    static void await(String what, BooleanSupplier condition) {
+        Awaitility.await(what)
+                .pollInSameThread()
+                .pollDelay(Duration.ZERO)
+                .pollInterval(Duration.ofMillis(20))
+                .atMost(Duration.ofSeconds(30))
+                .until(condition::getAsBoolean);
+    }
+
+    private static int freePort() {
+        try (var socket = new ServerSocket(NEXT_PORT.getAndIncrement(), 1, InetAddress.getLoopbackAddress())) {
+            return socket.getLocalPort();
+        } catch (IOException inUse) {
+            return freePort();
+        }
+    }
+
+    Node get(String name) {
+        return nodes.get(name);
+    }
+
+    /** Waits until a node has a live epoch. */
+    Node leader() {
+        await("a leader", () -> nodes.values().stream().anyMatch(Node::leads));
+        return nodes.values().stream().filter(Node::leads).findFirst().orElseThrow();
+    }
+
+    @Override
+    public void close() {
+        nodes.values().forEach(Node::crash);
+        assertThat(fatal).isEmpty();
+    }
+
+    final class Node implements ClusterListener {
+        final String name;
+        final Path data;
+        final NodeAddress address = new NodeAddress("127.0.0.1", freePort(), freePort(), 1);
+        Cluster cluster;
+        MutualTls tls;
+        long catchUpRate;
+        volatile Epoch epoch;
+        private List<Node> unreachable = List.of();
+
+        Node(String name) {
+            this.name = name;
+            this.data = root.resolve(name);
+        }
+
+        ClusterOptions options() {
+            Map<String, NodeAddress> addresses = new HashMap<>();
+            nodes.forEach((other, node) -> addresses.put(other, unreachable.contains(node) ? nowhere : node.address));
+            return new ClusterOptions(
+                    data, name, "127.0.0.1", addresses, tls, Duration.ofSeconds(1), 1 << 20, catchUpRate, "test");
+        }
+
+        void start() throws IOException {
+            Files.createDirectories(data);
+            unreachable = List.of();
+            cluster = RatisCluster.start(options(), this);
+        }
+
+        /** Blocks the requests of this node to exactly these nodes. */
+        void cannotReach(Node... others) {
+            unreachable = List.of(others);
+            cluster.reload(options());
+        }
+
+        /** Stops without handing leadership over. */
+        void crash() {
+            if (cluster != null) {
+                cannotReach(nodes.values().toArray(Node[]::new));
+                cluster.close();
+            }
+        }
+
+        /** Stops the node and moves its data away. */
+        void wipe() throws IOException {
+            crash();
+            Files.move(data, root.resolve(UUID.randomUUID().toString()));
+        }
+
+        boolean leads() {
+            return epoch != null && !epoch.ended().isDone();
+        }
+
+        void put(String document) throws IOException {
+            epoch.putDocument(document, new byte[100]);
+        }
+
+        void awaitDocument(String document) {
+            await(document + " on " + name, () -> cluster.documents().containsKey(document));
+        }
+
+        void awaitState(NodeState state) {
+            await(name + " is " + state, () -> cluster.status().state() == state);
+        }
+
+        void awaitReason(String text) {
+            await(name + " reports " + text, () -> cluster.status().reason().contains(text));
+        }
+
+        List<String> voters() {
+            return cluster.status().members().stream()
+                    .filter(ClusterStatus.Member::voter)
+                    .map(ClusterStatus.Member::name)
+                    .toList();
+        }
+
+        MemberIdentity identity() throws IOException {
+            return new MemberFiles(data).readIdentity();
+        }
+
+        /** Returns the only file of the journal directory. */
+        Path journalFile() throws IOException {
+            try (Stream<Path> files = Files.list(data.resolve("log"))) {
+                return files.findFirst().orElseThrow();
+            }
+        }
+
+        Path raftFile(String file) throws IOException {
+            return data.resolve("cluster/raft/" + identity().clusterId() + "/current/" + file);
+        }
+
+        @Override
+        public void onPromoted(Epoch promoted) {
+            epoch = promoted;
+            promoted.ended().thenRunAsync(promoted::close);
+        }
+
+        @Override
+        public void onLeaderChanged(String leader) {}
+
+        @Override
+        public void onDocumentsChanged() {}
+
+        @Override
+        public Map<String, byte[]> initialDocuments() {
+            return Map.of("initial", new byte[1]);
+        }
+
+        @Override
+        public byte[] onRequest(byte[] request) {
+            return (name + ":" + request.length).getBytes(UTF_8);
+        }
+
+        @Override
+        public void onFatal(String reason) {
+            fatal.add(name + ": " + reason);
+        }
+    }
+}
