@@ -85,9 +85,10 @@ record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride>
             RequiredOptionValidator.check(settings, problems);
         }
         ServerConfig config = ServerConfig.of(settings, problems);
+        ClusterConfig cluster = ClusterConfigReader.read(settings, config, ProductVersion.get());
         UsersFileContents stored = stored(config);
         return new LoadedConfig(this, settings, config, tls(settings, config), stored, users(settings, config, stored),
-                LinkConfigReader.read(settings), ClusterConfigReader.read(settings, config, ProductVersion.get()));
+                LinkConfigReader.read(settings), cluster);
     }
 
     /** Returns null if the users file is optional and absent. */

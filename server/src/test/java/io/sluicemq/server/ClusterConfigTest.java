@@ -1,0 +1,55 @@
+package io.sluicemq.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.cluster.ClusterOptions;
+import io.sluicemq.server.config.ClusterConfig;
+import io.sluicemq.server.config.ConfigException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class ClusterConfigTest {
+
+    @TempDir
+    Path directory;
+
+    private ClusterConfig load(String cluster, String root) throws IOException, ConfigException {
+        Path file = Files.writeString(directory.resolve("node.yaml"), "\n{cluster: {node: a, " + cluster + "}, " + root + "}");
+        return new ReloadableConfig(file, ConfigLocation.of("test"), List.of()).read().cluster();
+    }
+
+    @Test
+    void shouldDeriveThePortsAndReloadOnlyThoseOfOtherNodes() throws Exception {
+        ClusterConfig config = load("nodes: {a: {host: x}}", "data: d");
+
+        assertThat(config.ownAddress()).isEqualTo(new ClusterOptions.NodeAddress("x", 7672, 7673, 7674));
+        assertThat(config.canReload(load("nodes: {a: {host: x}, b: {host: y}}", "data: d"))).isTrue();
+        assertThat(config.canReload(load("nodes: {a: {host: x, port: 1}}", "data: d"))).isFalse();
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            nodes: {a: {host: x}}                             | io-threads: 1                | requires a data directory
+            nodes: {a: {host: x}}                             | data: d, storage: {sync: os} | expected always
+            nodes: {a: {host: x}}                             | data: d, users-file: u       | cannot be set in a cluster
+            nodes: {b: {host: x}}                             | data: d                      | one of cluster.nodes [b]
+            nodes: {a: {port: 1}}                             | data: d                      | has no 'host'
+            nodes: {a: {host: x}}, host: 0.0.0.0              | data: d                      | unless cluster.tls
+            nodes: {a: {host: x}, b: {host: x, port: 7673}}   | data: d                      | both use x:7673
+            nodes: {a: {host: x, port: 65535}}                | data: d                      | at most 65535
+            nodes: {a: {host: x}}, follower-clients: redirect | data: d                      | has no 'client-uri'
+            tls: {certificate: c, key: k, ca: a}              | data: d                      | no such file
+            """)
+    void shouldRejectAnInvalidSection(String cluster, String root, String expected) {
+        assertThatThrownBy(() -> load(cluster, root)).isInstanceOfSatisfying(
+                ConfigException.class, e -> assertThat(e.problems().toString()).contains("node.yaml:2:", expected));
+    }
+}

@@ -1,0 +1,195 @@
+package io.sluicemq.interop.cluster;
+
+import static io.sluicemq.interop.cluster.InteropCluster.TIMEOUT;
+import static io.sluicemq.interop.cluster.InteropCluster.drain;
+import static io.sluicemq.interop.cluster.InteropCluster.publish;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.server.SluiceMQ;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import org.apache.qpid.protonj2.client.Client;
+import org.apache.qpid.protonj2.client.ConnectionOptions;
+import org.apache.qpid.protonj2.client.Delivery;
+import org.apache.qpid.protonj2.client.DeliveryState;
+import org.apache.qpid.protonj2.client.Message;
+import org.apache.qpid.protonj2.client.Receiver;
+import org.apache.qpid.protonj2.client.ReceiverOptions;
+import org.apache.qpid.protonj2.client.Sender;
+import org.apache.qpid.protonj2.client.exceptions.ClientException;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Kills and pauses the processes of a cluster. */
+class ClusterFailoverTest {
+
+    private InteropCluster cluster;
+
+    @BeforeEach
+    void configure(@TempDir Path directory) {
+        cluster = new InteropCluster(directory, "a", "b", "c");
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        cluster.stop();
+    }
+
+    @Test
+    void shouldResumeEveryClientAfterTheLeaderIsKilled() throws Exception {
+        ForkedClusterNode leader = cluster.fork("a");
+        cluster.start("b");
+        cluster.start("c");
+        leader.init();
+        Channel setup = cluster.connect("a").createChannel();
+        List<ReconnectingClient.ConfirmedSend> clients = new ArrayList<>();
+        for (ReconnectingClient client : ReconnectingClient.values()) {
+            setup.queueDeclare(client.name(), true, false, false, null);
+            clients.add(client.connect(cluster));
+            clients.getLast().send("before", 0);
+        }
+        assertThat(leader.leader()).isEqualTo("a");
+
+        leader.close();
+
+        for (ReconnectingClient.ConfirmedSend client : clients) {
+            client.send("after", 1);
+        }
+        Channel reader = cluster.connect("b").createChannel();
+        for (ReconnectingClient client : ReconnectingClient.values()) {
+            assertThat(drain(reader, client.name())).as(client.name()).containsExactly("before", "after");
+        }
+    }
+
+    @Test
+    void shouldCompleteNothingWhileBothFollowersArePaused() throws Exception {
+        cluster.clusterKeys = "election-timeout: 5s,";
+        List<ForkedClusterNode> followers = List.of(cluster.fork("b"), cluster.fork("c"));
+        SluiceMQ leader = cluster.start("a");
+        for (ForkedClusterNode follower : followers) {
+            follower.leader();
+        }
+        cluster.admin("a").init();
+        Connection connection = cluster.connect("a");
+        Channel publisher = connection.createChannel();
+        for (String queue : List.of("q", "deleted", "acknowledged", "undelivered")) {
+            publish(publisher, queue, "confirmed");
+        }
+        List<String> answered = new CopyOnWriteArrayList<>();
+        publisher.addConfirmListener((tag, many) -> answered.add("ack"), (tag, many) -> answered.add("nack"));
+        Map<String, Callable<?>> operations = durableOperations(connection);
+        Channel bystander = cluster.connect("a").createChannel();
+
+        for (ForkedClusterNode follower : followers) {
+            follower.signal("STOP");
+        }
+        publisher.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, new byte[1]);
+        Map<String, Future<?>> outcomes = new LinkedHashMap<>();
+        ExecutorService threads = Executors.newCachedThreadPool();
+        cluster.closing(threads::shutdownNow);
+        operations.forEach((name, operation) -> outcomes.put(name, threads.submit(operation)));
+
+        await().atMost(TIMEOUT).until(() -> cluster.admin("a").status().commitWaitMillis() > 200);
+        assertThat(leader.counters()).as("the response of every event loop").isNotNull();
+        String temporary = bystander.queueDeclare().getQueue();
+        bystander.basicPublish("", temporary, null, "transient".getBytes(StandardCharsets.UTF_8));
+        assertThat(drain(bystander, temporary)).containsExactly("transient");
+        outcomes.forEach((name, outcome) ->
+                assertThatThrownBy(outcome::get, name).hasStackTraceContaining("the cluster leader is changing"));
+        assertThat(answered).isEmpty();
+
+        for (ForkedClusterNode follower : followers) {
+            follower.signal("CONT");
+        }
+        ReconnectingClient.QPID_JMS.connect(cluster).send("resumed", 0);
+        assertThat(drain(cluster.connect("a").createChannel(), "q")).startsWith("confirmed");
+        assertThat(leader.failedTasks()).isZero();
+    }
+
+    private Map<String, Callable<?>> durableOperations(Connection connection) throws Exception {
+        Channel publishing = connection.createChannel();
+        publishing.txSelect();
+        publishing.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, new byte[1]);
+        Channel acknowledging = connection.createChannel();
+        acknowledging.txSelect();
+        acknowledging.basicAck(acknowledging.basicGet("acknowledged", false).getEnvelope().getDeliveryTag(), false);
+        var amqp10 = cluster.closing(Client.create())
+                .connect("127.0.0.1", cluster.port("a"), new ConnectionOptions().user("guest").password("guest"));
+        Sender sender = amqp10.openSender("accepted");
+        sender.send(Message.create("confirmed").durable(true)).awaitAccepted();
+        Receiver receiver = amqp10.openReceiver("accepted", new ReceiverOptions().autoAccept(false));
+        Delivery delivery = receiver.receive();
+        return Map.of(
+                "commit of a publish", publishing::txCommit,
+                "commit of an acknowledgement", acknowledging::txCommit,
+                "queue declare", () -> connection.createChannel().queueDeclare("new", true, false, false, null),
+                "exchange declare", () -> connection.createChannel().exchangeDeclare("new", "direct", true),
+                "bind", () -> connection.createChannel().queueBind("q", "amq.direct", "key"),
+                "delete", () -> connection.createChannel().queueDelete("deleted"),
+                "get", () -> connection.createChannel().basicGet("undelivered", true),
+                "transfer", () -> sender.send(Message.create("unknown").durable(true)).awaitSettlement(),
+                "accept", () -> {
+                    delivery.disposition(DeliveryState.accepted(), false);
+                    try {
+                        return receiver.receive(); // fails when the connection closes
+                    } catch (ClientException e) {
+                        assertThat(delivery.remoteSettled()).isFalse();
+                        throw e;
+                    }
+                });
+    }
+
+    /** Prints the time from SIGKILL to the next confirm, with default settings. Use an idle machine. */
+    @Tag("extended")
+    @Timeout(900)
+    @Test
+    void shouldFailOverWithABacklog() throws Exception {
+        int backlog = Integer.getInteger("cluster.backlog", 10_000_000);
+        try (SluiceMQ single = SluiceMQ.builder().port(cluster.port("a")).data(cluster.data("a")).start()) {
+            Channel channel = cluster.connect(new ConnectionFactory(), single.amqpPort()).createChannel();
+            channel.queueDeclare("backlog", true, false, false, null);
+            for (int i = 1; i < backlog; i++) {
+                channel.basicPublish("", "backlog", MessageProperties.MINIMAL_PERSISTENT_BASIC, new byte[16]);
+            }
+            publish(channel, "backlog", "last");
+        }
+        cluster.clusterKeys = "";
+        Map<String, ForkedClusterNode> nodes =
+                new HashMap<>(Map.of("a", cluster.fork("a"), "b", cluster.fork("b"), "c", cluster.fork("c")));
+        nodes.get("b").leader();
+        nodes.get("c").leader();
+        nodes.get("a").init();
+        ReconnectingClient.ConfirmedSend client = ReconnectingClient.QPID_JMS.connect(cluster);
+        for (int round = 0; round < 3; round++) {
+            client.send("before", 0);
+            String leader = await().atMost(TIMEOUT).until(nodes.get("a")::leader, nodes::containsKey);
+            long start = System.nanoTime();
+            nodes.get(leader).close();
+            client.send("after", 1);
+            System.out.printf("Failover with %d messages: %d ms%n", backlog, (System.nanoTime() - start) / 1_000_000);
+            nodes.put(leader, cluster.fork(leader));
+            await().atMost(TIMEOUT).until(nodes.get(leader)::leader, nodes::containsKey);
+            assertThat(cluster.connect(leader).createChannel().messageCount("backlog")).isEqualTo(backlog);
+        }
+    }
+}

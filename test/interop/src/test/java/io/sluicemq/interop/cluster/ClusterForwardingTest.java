@@ -1,0 +1,163 @@
+package io.sluicemq.interop.cluster;
+
+import static io.sluicemq.interop.cluster.InteropCluster.TIMEOUT;
+import static io.sluicemq.interop.cluster.InteropCluster.drain;
+import static io.sluicemq.interop.cluster.InteropCluster.publish;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.DefaultSaslConfig;
+import com.rabbitmq.client.ShutdownSignalException;
+import io.sluicemq.management.AdminSocketClient;
+import io.sluicemq.management.http.ApiJson;
+import io.sluicemq.server.ReloadResult;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.testkit.TestCertificates;
+import jakarta.jms.JMSContext;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Base64;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.apache.qpid.jms.JmsConnectionFactory;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Clients of followers, in a cluster with mutual TLS. */
+class ClusterForwardingTest {
+
+    private static InteropCluster cluster;
+    private static TestCertificates certificates;
+    private static HttpClient http;
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        certificates = TestCertificates.in(directory).add("alice", "CN=alice", "ca");
+        String identity = "certificate: '%s', key: '%s'".formatted(certificates.certificate("server"), certificates.key("server"));
+        Path ca = certificates.certificate("ca");
+        cluster = new InteropCluster(directory, "a", "b", "c");
+        cluster.clusterKeys += "tls: {%s, ca: '%s'},".formatted(identity, ca);
+        cluster.listeners = "secure: {port: 0, tls: {%s, client-ca: '%s', client-auth: required}},".formatted(identity, ca);
+        cluster.rootKeys = """
+                http: {enabled: true, port: HTTP_PORT}
+                users:
+                  - {name: guest, password: guest, role: administrator, loopback-only: true}
+                  - {name: alice, password: unused}
+                  - {name: single, password: guest, max-connections: 1}
+                """;
+        cluster.startAll();
+        http = cluster.closing(HttpClient.newHttpClient());
+    }
+
+    @BeforeEach
+    void leadOnFirstNode() {
+        cluster.lead("a");
+        await().atMost(TIMEOUT).until(() -> "a".equals(cluster.admin("b").status().leader()));
+    }
+
+    @AfterAll
+    static void stop() throws Exception {
+        cluster.stop();
+        assertThat(List.of("a", "b", "c")).allMatch(name -> cluster.node(name).failedTasks() == 0);
+    }
+
+    private static HttpResponse<String> askFollower(String method, String path, String password, String body)
+            throws Exception {
+        String login = Base64.getEncoder().encodeToString(("guest:" + password).getBytes(StandardCharsets.UTF_8));
+        return http.send(
+                HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + cluster.httpPort("b") + path))
+                        .header("Authorization", "Basic " + login)
+                        .method(method, HttpRequest.BodyPublishers.ofString(body))
+                        .build(),
+                HttpResponse.BodyHandlers.ofString());
+    }
+
+    @Test
+    void shouldForwardLargeMessagesWithTheClientsIdentity() throws Exception {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.useSslProtocol(certificates.client("alice"));
+        factory.setSaslConfig(DefaultSaslConfig.EXTERNAL);
+        int port = cluster.node("b").port("secure");
+        String body = "0123456789".repeat(100_000);
+
+        publish(cluster.connect(factory, port).createChannel(), "large", body);
+
+        assertThat(askFollower("GET", "/api/connections", "guest", "").body()).contains("alice", "-> 127.0.0.1:" + port);
+        assertThat(drain(cluster.connect("c").createChannel(), "large")).containsExactly(body);
+    }
+
+    @Test
+    void shouldForwardHttpRequestsAndAdminCommands() throws Exception {
+        String durable = "{\"durable\": true}";
+        for (String body : List.of(durable, durable + " ".repeat(5_000))) {
+            String path = "/api/queues/%2F/http" + body.length();
+            assertThat(askFollower("PUT", path, "wrong", body).statusCode()).isEqualTo(401);
+            assertThat(askFollower("PUT", path, "guest", body).statusCode()).isEqualTo(201);
+            assertThat(askFollower("GET", path, "guest", "").body()).contains("\"durable\":true");
+        }
+        ObjectNode command = ApiJson.object().put("command", "addresses");
+        assertThat(AdminSocketClient.request(cluster.data("b"), command, TIMEOUT).toString()).contains("http17");
+        assertThatThrownBy(() -> AdminSocketClient.request(cluster.data("b"), command.put("command", "x"), TIMEOUT))
+                .hasMessageContaining("unknown command 'x'");
+        assertThatThrownBy(cluster.node("b")::counters).hasMessageContaining("the leader is a");
+    }
+
+    @Test
+    void shouldCloseClientsAndReleaseTheirQuotasOnDemotion() throws Exception {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setUsername("single");
+        Connection connection = cluster.connect(factory, cluster.port("a"));
+        CompletableFuture<ShutdownSignalException> closed = new CompletableFuture<>();
+        connection.addShutdownListener(closed::complete);
+        Channel channel = connection.createChannel();
+        channel.queueDeclare("auto-delete", true, false, true, null);
+        channel.basicConsume("auto-delete", (tag, message) -> {}, tag -> {});
+
+        cluster.lead("b");
+        assertThat(closed.get()).hasMessageContaining("reply-code=320");
+        cluster.lead("a");
+
+        Channel next = cluster.connect(factory, cluster.port("a")).createChannel();
+        assertThat(next.queueDeclarePassive("auto-delete").getConsumerCount()).isZero();
+    }
+
+    @Test
+    void shouldReloadClusterSettingsOnAFollower() throws Exception {
+        Path file = cluster.writeConfig("c");
+        Files.writeString(file, Files.readString(file).replace("timeout: 3s,", "timeout: 4s, catch-up-rate: none,"));
+
+        ReloadResult result = cluster.node("c").reload();
+
+        assertThat(result.applied()).containsExactly("cluster.catch-up-rate");
+        assertThat(result.needRestart()).containsExactly("cluster.election-timeout");
+    }
+
+    @Test
+    void shouldHandOverOnShutdownAndAdvertiseTheOtherNodes() throws Exception {
+        String onlyLeader = "failover:(amqp://127.0.0.1:" + cluster.port("a") + ")";
+        try (JMSContext jms = new JmsConnectionFactory("guest", "guest", onlyLeader).createContext()) {
+            jms.createProducer().send(jms.createQueue("rolling"), "before");
+            cluster.node("a").stop();
+            jms.createProducer().send(jms.createQueue("rolling"), "after");
+        }
+        assertThatThrownBy(() -> SluiceMQ.builder().port(0).data(cluster.data("a")).start())
+                .hasMessageContaining("belongs to a cluster member");
+
+        cluster.start("a");
+
+        assertThat(drain(cluster.connect("a").createChannel(), "rolling")).containsExactly("before", "after");
+    }
+}

@@ -1,0 +1,192 @@
+package io.sluicemq.interop.cluster;
+
+import static org.awaitility.Awaitility.await;
+
+import com.rabbitmq.client.AMQP;
+import com.rabbitmq.client.Address;
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.GetResponse;
+import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.api.admin.ClusterAdmin;
+import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.server.SluiceMQ;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/** Configures and starts cluster nodes on loopback, and closes them and their clients. */
+final class InteropCluster {
+
+    static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    private static final int PORTS_PER_NODE = 5;
+    /** Below the ephemeral range, so that no outgoing connection takes the port of a stopped node. */
+    private static final AtomicInteger NEXT_PORT =
+            new AtomicInteger(ThreadLocalRandom.current().nextInt(10_000, 30_000));
+
+    private final Path directory;
+    private final Map<String, Integer> firstPorts = new LinkedHashMap<>();
+    private final Map<String, SluiceMQ> embedded = new HashMap<>();
+    private final Deque<AutoCloseable> resources = new ArrayDeque<>();
+
+    /** Additional keys of the cluster section, each followed by a comma. */
+    String clusterKeys = "election-timeout: 3s,";
+    /** Additional listeners, each followed by a comma. */
+    String listeners = "";
+
+    String rootKeys = "";
+
+    InteropCluster(Path directory, String... names) {
+        this.directory = directory;
+        for (String name : names) {
+            firstPorts.put(name, IntStream.generate(() -> NEXT_PORT.getAndAdd(PORTS_PER_NODE))
+                    .filter(first -> IntStream.range(first, first + PORTS_PER_NODE).allMatch(InteropCluster::isFree))
+                    .findFirst()
+                    .orElseThrow());
+        }
+    }
+
+    private static boolean isFree(int port) {
+        try (var _ = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+            return true;
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    int port(String node) {
+        return firstPorts.get(node) + 3;
+    }
+
+    int httpPort(String node) {
+        return firstPorts.get(node) + 4;
+    }
+
+    List<Integer> ports() {
+        return firstPorts.keySet().stream().map(this::port).toList();
+    }
+
+    /** Formats each node's AMQP port. */
+    String join(String format, String separator) {
+        return ports().stream().map(format::formatted).collect(Collectors.joining(separator));
+    }
+
+    Path data(String node) {
+        return directory.resolve(node);
+    }
+
+    Path writeConfig(String node) throws IOException {
+        String nodes = firstPorts.keySet().stream()
+                .map(name -> "%s: {host: 127.0.0.1, port: %d, client-uri: 'amqp://127.0.0.1:%d'}"
+                        .formatted(name, firstPorts.get(name), port(name)))
+                .collect(Collectors.joining(", "));
+        return Files.writeString(directory.resolve(node + ".yaml"), """
+                data: '%s'
+                io-threads: 2
+                listeners: {%s amqp: {port: %d}}
+                cluster: {%s node: %s, nodes: {%s}}
+                """.formatted(data(node), listeners, port(node), clusterKeys, node, nodes)
+                + rootKeys.replace("HTTP_PORT", Integer.toString(httpPort(node))));
+    }
+
+    SluiceMQ start(String node) throws IOException {
+        embedded.put(node, closing(SluiceMQ.builder().config(writeConfig(node)).start()));
+        return node(node);
+    }
+
+    ForkedClusterNode fork(String node) throws IOException {
+        return closing(new ForkedClusterNode(writeConfig(node)));
+    }
+
+    /** Starts all nodes in this JVM and creates the cluster on the first. */
+    void startAll() throws IOException {
+        for (String name : firstPorts.keySet()) {
+            start(name);
+        }
+        String first = firstPorts.keySet().iterator().next();
+        admin(first).init();
+        awaitServing(first);
+    }
+
+    SluiceMQ node(String name) {
+        return embedded.get(name);
+    }
+
+    ClusterAdmin admin(String name) {
+        return node(name).cluster().orElseThrow();
+    }
+
+    void lead(String name) {
+        if (!name.equals(admin(name).status().leader())) {
+            admin(name).transfer(name);
+        }
+        awaitServing(name);
+    }
+
+    void awaitServing(String name) {
+        await().atMost(TIMEOUT)
+                .ignoreException(ClusterUnavailableException.class)
+                .until(() -> node(name).counters() != null);
+    }
+
+    /** Opens an AMQP 0-9-1 connection without automatic recovery. */
+    Connection connect(String node) throws IOException, TimeoutException {
+        return connect(new ConnectionFactory(), port(node));
+    }
+
+    Connection connect(ConnectionFactory factory, int port) throws IOException, TimeoutException {
+        factory.setAutomaticRecoveryEnabled(false);
+        Connection connection = factory.newConnection(List.of(new Address("127.0.0.1", port)));
+        closing(() -> connection.abort(1_000));
+        return connection;
+    }
+
+    /** Declares a durable queue and publishes a persistent message to it, with a confirm. */
+    static void publish(Channel channel, String queue, String body) throws Exception {
+        channel.queueDeclare(queue, true, false, false, null);
+        channel.confirmSelect();
+        channel.basicPublish("", queue, MessageProperties.PERSISTENT_TEXT_PLAIN, body.getBytes(StandardCharsets.UTF_8));
+        channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
+    }
+
+    static List<String> drain(Channel channel, String queue) throws IOException {
+        List<String> bodies = new ArrayList<>();
+        for (GetResponse next = channel.basicGet(queue, true); next != null; next = channel.basicGet(queue, true)) {
+            bodies.add(new String(next.getBody(), StandardCharsets.UTF_8));
+        }
+        return bodies;
+    }
+
+    <T extends AutoCloseable> T closing(T resource) {
+        resources.push(resource);
+        return resource;
+    }
+
+    void stop() throws Exception {
+        if (!resources.isEmpty()) {
+            try {
+                resources.pop().close();
+            } finally {
+                stop();
+            }
+        }
+    }
+}

@@ -1,0 +1,129 @@
+package io.sluicemq.interop.cluster;
+
+import static io.sluicemq.interop.cluster.InteropCluster.TIMEOUT;
+import static io.sluicemq.interop.cluster.InteropCluster.publish;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.rabbitmq.client.Address;
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.Recoverable;
+import com.rabbitmq.client.RecoveryListener;
+import com.rabbitmq.client.amqp.BackOffDelayPolicy;
+import com.rabbitmq.client.amqp.Publisher;
+import com.rabbitmq.client.amqp.Resource;
+import com.rabbitmq.client.amqp.impl.AmqpEnvironmentBuilder;
+import io.sluicemq.interop.qpid.QpidClient;
+import jakarta.jms.JMSContext;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import javax.jms.Session;
+import org.apache.qpid.client.AMQQueue;
+import org.apache.qpid.jms.JmsConnectionFactory;
+import org.apache.qpid.protonj2.client.Client;
+import org.apache.qpid.protonj2.client.ConnectionOptions;
+import org.apache.qpid.protonj2.client.Message;
+import org.apache.qpid.protonj2.client.Sender;
+
+/** Clients that know all nodes, connect to the first, and use their own reconnect mechanism. */
+enum ReconnectingClient {
+    QPID_JMS {
+        @Override
+        ConfirmedSend connect(InteropCluster cluster) {
+            String uri = "failover:(" + cluster.join("amqp://127.0.0.1:%d", ",") + ")";
+            JMSContext jms = cluster.closing(new JmsConnectionFactory("guest", "guest", uri).createContext());
+            return (body, reconnects) -> jms.createProducer().send(jms.createQueue(name()), body);
+        }
+    },
+    RABBITMQ {
+        @Override
+        ConfirmedSend connect(InteropCluster cluster) throws Exception {
+            ConnectionFactory factory = new ConnectionFactory();
+            factory.setNetworkRecoveryInterval(100);
+            Connection connection = factory.newConnection(Address.parseAddresses(cluster.join("127.0.0.1:%d", ",")));
+            cluster.closing(() -> connection.abort(1_000));
+            Semaphore recovered = new Semaphore(0);
+            ((Recoverable) connection).addRecoveryListener(new RecoveryListener() {
+                @Override
+                public void handleRecovery(Recoverable recoverable) {
+                    recovered.release();
+                }
+
+                @Override
+                public void handleRecoveryStarted(Recoverable recoverable) {}
+            });
+            Channel channel = connection.createChannel();
+            return (body, reconnects) -> {
+                recovered.acquire(reconnects);
+                publish(channel, name(), body);
+            };
+        }
+    },
+    RABBITMQ_AMQP10 {
+        @Override
+        ConfirmedSend connect(InteropCluster cluster) {
+            var connection = cluster.closing(new AmqpEnvironmentBuilder().build())
+                    .connectionBuilder()
+                    .uris(cluster.join("amqp://guest:guest@127.0.0.1:%d/%%2f", ",").split(",", -1))
+                    .recovery()
+                    .backOffDelayPolicy(BackOffDelayPolicy.fixed(Duration.ofMillis(100)))
+                    .connectionBuilder()
+                    .build();
+            Semaphore recovered = new Semaphore(0);
+            Publisher publisher = connection.publisherBuilder()
+                    .queue(name())
+                    .listeners(change -> recovered.release(change.previousState() == Resource.State.RECOVERING ? 1 : 0))
+                    .build();
+            return (body, reconnects) -> {
+                recovered.acquire(reconnects);
+                CompletableFuture<Publisher.Context> outcome = new CompletableFuture<>();
+                publisher.publish(publisher.message(body.getBytes(StandardCharsets.UTF_8)), outcome::complete);
+                assertThat(outcome.get().status()).isEqualTo(Publisher.Status.ACCEPTED);
+            };
+        }
+    },
+    PROTONJ2 {
+        @Override
+        ConfirmedSend connect(InteropCluster cluster) throws Exception {
+            Semaphore recovered = new Semaphore(0);
+            ConnectionOptions options = new ConnectionOptions().user("guest").password("guest").reconnectEnabled(true);
+            options.reconnectedHandler((connection, event) -> recovered.release());
+            cluster.ports().forEach(port -> options.reconnectOptions().addReconnectLocation("127.0.0.1", port));
+            Sender sender = cluster.closing(Client.create())
+                    .connect("127.0.0.1", cluster.ports().getFirst(), options)
+                    .openSender(name());
+            return (body, reconnects) -> {
+                recovered.acquire(reconnects);
+                sender.send(Message.create(body).durable(true)).awaitAccepted();
+            };
+        }
+    },
+    QPID_JMS_0X {
+        @Override
+        ConfirmedSend connect(InteropCluster cluster) throws Exception {
+            var connection = QpidClient.openUrl("amqp://guest:guest@/?sync_publish='all'"
+                    + "&failover='roundrobin?cyclecount='20''&brokerlist='"
+                    + cluster.join("tcp://127.0.0.1:%d", ";") + "'");
+            cluster.closing(connection::close);
+            Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+            var producer = session.createProducer(new AMQQueue("", name()));
+            return (body, reconnects) -> {
+                await().atMost(TIMEOUT).until(() -> reconnects == 0
+                        || (connection.getLastFailoverTime() > 0 && !connection.isFailingOver()));
+                producer.send(session.createTextMessage(body));
+            };
+        }
+    };
+
+    /** Sends a persistent message to the queue that is named after the client. */
+    interface ConfirmedSend {
+        /** @param reconnects how many to wait for first; most clients reject a send while they reconnect */
+        void send(String body, int reconnects) throws Exception;
+    }
+
+    abstract ConfirmedSend connect(InteropCluster cluster) throws Exception;
+}

@@ -1,0 +1,2 @@
+/** Real clients against the nodes of a cluster. */
+package io.sluicemq.interop.cluster;

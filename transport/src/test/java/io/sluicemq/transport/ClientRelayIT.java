@@ -1,0 +1,156 @@
+package io.sluicemq.transport;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.sluicemq.api.Authenticator;
+import io.sluicemq.api.Protocol;
+import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.base.TaskFailureHandler;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import javax.security.auth.x500.X500Principal;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class ClientRelayIT {
+
+    private static final String HOST = "127.0.0.1";
+    private static final byte[] FRAME = {0, 0, 0, 1, 42};
+
+    private final TaskFailureHandler failures = new TaskFailureHandler();
+    private final NettyLoopGroup loops = new NettyLoopGroup(2, SocketIoBackend.preferred(), failures, Duration.ZERO);
+    private final TcpConnector connector = new TcpConnector(loops, Duration.ofSeconds(30));
+    private final ClientRelay relay = new ClientRelay(loops.all(), connector);
+    private TcpListener follower;
+
+    @BeforeEach
+    void listen() throws Exception {
+        follower = TcpListener.open(loops, List.of(relay), ListenerOptions.of(HOST, 0));
+    }
+
+    @AfterEach
+    void stop() {
+        connector.stop("stopping", Duration.ZERO).join();
+        loops.close();
+        assertThat(failures.count()).isZero();
+    }
+
+    private TcpListener elect(String node, Protocol protocol) throws ListenException {
+        TcpListener leader = TcpListener.bind(loops, ListenerOptions.of(HOST, 0));
+        leader.route(leader.newService(loops, List.of(protocol), true));
+        announce(node, leader.address().getPort());
+        return leader;
+    }
+
+    private void announce(String node, int port) {
+        relay.setLeader(new ClientRelay.Leader(node, new LinkUrl(false, HOST, port), LinkTlsConfig.DEFAULT));
+    }
+
+    private static Socket connect(TcpListener listener) throws IOException {
+        Socket socket = new Socket(HOST, listener.address().getPort());
+        socket.setSoTimeout(30_000);
+        socket.getOutputStream().write(
+                ByteBuffer.allocate(9).put("ECHO".getBytes(StandardCharsets.US_ASCII)).put(FRAME).array());
+        return socket;
+    }
+
+    @Test
+    void shouldKeepAWaitingClientForTheNextLeaderAndThenCloseItWithThatLeader() throws Exception {
+        try (ServerSocket paused = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+                Socket client = connect(follower)) {
+            announce("a", paused.getLocalPort());
+            try (var _ = paused.accept()) {
+                elect("b", StubProtocol.echo());
+                assertThat(client.getInputStream().readNBytes(FRAME.length)).isEqualTo(FRAME);
+            }
+            elect("c", StubProtocol.echo());
+            assertThat(client.getInputStream().read()).isEqualTo(-1);
+        }
+    }
+
+    @Test
+    void shouldCloseWaitingClientsWithoutALeader() throws Exception {
+        TcpListener unrouted = TcpListener.bind(loops, ListenerOptions.of(HOST, 0));
+        try (Socket relayed = connect(follower);
+                Socket parked = new Socket(HOST, unrouted.address().getPort())) {
+            assertThat(relayed.getInputStream().read()).isEqualTo(-1);
+            assertThat(parked.getInputStream().read()).isEqualTo(-1);
+            assertThat(unrouted.counters().refused()).isOne();
+        }
+    }
+
+    @Test
+    void shouldStopReadingFromAClientThatDoesNotRead() throws Exception {
+        CompletableFuture<TransportConnection> opened = new CompletableFuture<>();
+        follower.route(follower.newService(loops, List.of(new StubProtocol("ECHO", wire -> {
+            opened.complete(wire);
+            return relay.open(wire);
+        })), false));
+        elect("a", StubProtocol.echo());
+        byte[] frame = ByteBuffer.allocate(1 << 16).putInt((1 << 16) - 4).array();
+        int frames = 2048;
+        try (ExecutorService writer = Executors.newSingleThreadExecutor();
+                Socket client = connect(follower)) {
+            client.getInputStream().skipNBytes(FRAME.length);
+            Future<?> written = writer.submit(() -> {
+                for (int i = 0; i < frames; i++) {
+                    client.getOutputStream().write(frame);
+                }
+                return null;
+            });
+            TransportConnection wire = opened.get();
+            await().atMost(Duration.ofSeconds(30)).until(() -> CompletableFuture.supplyAsync(
+                            () -> !wire.isReading() && !wire.isWritable(), wire.loop()::execute)
+                    .get());
+            assertThat(written).isNotDone();
+
+            client.getInputStream().skipNBytes((long) frames * frame.length);
+            written.get();
+        }
+    }
+
+    @Test
+    void shouldRejectAClientOnTheForwardPort() throws Exception {
+        TcpListener leader = elect("a", StubProtocol.echo());
+        try (Socket client = connect(leader)) {
+            assertThat(client.getInputStream().read()).isEqualTo(-1);
+            assertThat(leader.counters().unknownProtocol()).isOne();
+        }
+    }
+
+    @Test
+    void shouldIdentifyARemoteClientToTheLeader() throws Exception {
+        CompletableFuture<RelayHeader> seen = new CompletableFuture<>();
+        TcpListener leader = elect("a", new StubProtocol("ECHO", wire -> {
+            seen.complete(new RelayHeader(wire.name(), wire.peer()));
+            return StubProtocol.echo().open(wire);
+        }));
+        RelayHeader header =
+                new RelayHeader("name", new Authenticator.Peer("192.0.2.1:1", false, new X500Principal("CN=alice")));
+        ByteBuf bytes = Unpooled.buffer();
+        header.write(bytes);
+        assertThat(RelayHeader.read(bytes.slice(0, bytes.readableBytes() - 1))).isNull();
+        try (Socket node = new Socket(HOST, leader.address().getPort())) {
+            bytes.readBytes(node.getOutputStream(), bytes.readableBytes());
+            assertThat(node.getInputStream().read()).isEqualTo(RelayHeader.ACCEPTED);
+            node.getOutputStream().write("ECHO".getBytes(StandardCharsets.US_ASCII));
+            assertThat(seen.get()).isEqualTo(header);
+        }
+    }
+}
