@@ -398,3 +398,43 @@ federations:
       #key: link.key
       # Minimum TLS version.
       #min-version: "1.2"
+
+# If present, the broker is a node of a replicated cluster.
+#cluster:
+  # Name of this node in `nodes`. It cannot change once the node is a member.
+  #node: name
+  # Address on which this node listens for the other nodes. Any but a loopback address requires `tls`.
+  #host: "127.0.0.1"
+  # Addresses of all nodes, by name. Membership is changed with `sluicemq cluster`, not here.
+  #nodes:
+    #name:
+      # Host name or address of the node. With `tls`, the node's certificate must contain it.
+      #host: a.internal
+      # Port for elections and replication.
+      #port: 7672
+      # Port for catch-up and admin requests. Defaults to `port` + 1.
+      #transfer-port: 7673
+      # Port for the clients that other nodes forward. Defaults to `port` + 2.
+      #forward-port: 7674
+      # Address at which clients reach the node. It is advertised to AMQP 1.0 clients for failover, and is
+      # required with `follower-clients: redirect`.
+      #client-uri: "amqps://a.example:5671"
+  # If present, nodes communicate over mutual TLS.
+  #tls:
+    # PEM file with this node's certificate, valid for both server and client authentication.
+    #certificate: node.pem
+    # PEM file with the private key, in unencrypted PKCS#8 format.
+    #key: server.key
+    # PEM file with the CA certificates of the nodes. Every certificate that they issue gives full access to
+    # the cluster, so do not use the clients' CA.
+    #ca: cluster.pem
+  # A follower starts an election when the leader has been silent for between half of this time and all of it.
+  #election-timeout: 1s
+  # `forward`: a follower relays its clients to the leader. `redirect`: it redirects AMQP 1.0 clients and
+  # disconnects others, so that they try their next address.
+  #follower-clients: forward
+  # Size of the Raft log that is kept for lagging followers. A follower that is further behind copies journal
+  # files.
+  #catch-up-log: 1GiB
+  # Maximum bytes per second for copying journal files to a follower.
+  #catch-up-rate: 100MiB
