@@ -75,6 +75,19 @@ final class ClusterNode implements ClusterListener {
             stopping = cluster == null;
             started.complete(null);
         }
+        submit(this::warmUp);
+    }
+
+    /** Starts and discards an empty in-memory engine, so that a failover does not wait for its classes to load. */
+    private void warmUp() {
+        EngineRuntime engine = new EngineRuntime(null, null);
+        try {
+            runtime.startEngine(engine, runtime.effectiveConfig(), this::onFatal);
+            engine.applyLinks(List.of());
+            engine.closeConnections(STOPPING, Duration.ZERO, List.of());
+        } finally {
+            engine.close();
+        }
     }
 
     NettyLoopGroup loops() {

@@ -342,7 +342,7 @@ class ServerConfigTest {
                 wrong(
                         "plugins: []",
                         "1:1: unknown key 'plugins': expected one of data, storage, listeners, http, virtual-hosts, users, users-file,"
-                                + " anonymous-login, io-threads, max-read-delay, limits, amqp10, address-settings, topics, virtual-host-limits, bridges, federations"),
+                                + " anonymous-login, io-threads, max-read-delay, limits, amqp10, address-settings, topics, virtual-host-limits, bridges, federations, cluster"),
                 wrong(
                         "listeners: {amqp: {ssl: true}}",
                         "1:20: unknown key 'ssl' in listeners.amqp: expected one of host, port, tls"),

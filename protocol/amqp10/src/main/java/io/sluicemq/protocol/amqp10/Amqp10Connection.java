@@ -469,8 +469,10 @@ final class Amqp10Connection extends ProtocolConnection {
         recordError(fault.error());
         switch (phase()) {
             case HANDSHAKE -> {
-                log().log(LogEvent.CONNECTION_ERROR,
-                        "Handshake failed with error {}: {}", fault.condition(), fault.getMessage());
+                if (!ConnectionError.REDIRECT.equals(fault.condition())) {
+                    log().log(LogEvent.CONNECTION_ERROR,
+                            "Handshake failed with error {}: {}", fault.condition(), fault.getMessage());
+                }
                 handshake.refuse(fault.error());
             }
             case RUNNING -> {

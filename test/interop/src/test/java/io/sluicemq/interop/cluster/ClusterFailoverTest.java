@@ -9,7 +9,6 @@ import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
-import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.server.SluiceMQ;
 import java.nio.charset.StandardCharsets;
@@ -57,6 +56,9 @@ class ClusterFailoverTest {
 
     @Test
     void shouldResumeEveryClientAfterTheLeaderIsKilled() throws Exception {
+        try (var _ = SluiceMQ.builder().port(cluster.port("a")).data(cluster.data("a")).start()) {
+            publish(cluster.connect("a").createChannel(), "converted", "from a single broker");
+        }
         ForkedClusterNode leader = cluster.fork("a");
         cluster.start("b");
         cluster.start("c");
@@ -65,6 +67,7 @@ class ClusterFailoverTest {
         List<ReconnectingClient.ConfirmedSend> clients = new ArrayList<>();
         for (ReconnectingClient client : ReconnectingClient.values()) {
             setup.queueDeclare(client.name(), true, false, false, null);
+            setup.queueBind(client.name(), "amq.direct", client.name());
             clients.add(client.connect(cluster));
             clients.getLast().send("before", 0);
         }
@@ -76,6 +79,7 @@ class ClusterFailoverTest {
             client.send("after", 1);
         }
         Channel reader = cluster.connect("b").createChannel();
+        assertThat(drain(reader, "converted")).containsExactly("from a single broker");
         for (ReconnectingClient client : ReconnectingClient.values()) {
             assertThat(drain(reader, client.name())).as(client.name()).containsExactly("before", "after");
         }
@@ -165,20 +169,18 @@ class ClusterFailoverTest {
     @Test
     void shouldFailOverWithABacklog() throws Exception {
         int backlog = Integer.getInteger("cluster.backlog", 10_000_000);
-        try (SluiceMQ single = SluiceMQ.builder().port(cluster.port("a")).data(cluster.data("a")).start()) {
-            Channel channel = cluster.connect(new ConnectionFactory(), single.amqpPort()).createChannel();
-            channel.queueDeclare("backlog", true, false, false, null);
-            for (int i = 1; i < backlog; i++) {
-                channel.basicPublish("", "backlog", MessageProperties.MINIMAL_PERSISTENT_BASIC, new byte[16]);
-            }
-            publish(channel, "backlog", "last");
-        }
         cluster.clusterKeys = "";
         Map<String, ForkedClusterNode> nodes =
                 new HashMap<>(Map.of("a", cluster.fork("a"), "b", cluster.fork("b"), "c", cluster.fork("c")));
         nodes.get("b").leader();
         nodes.get("c").leader();
         nodes.get("a").init();
+        Channel channel = cluster.connect("a").createChannel();
+        channel.queueDeclare("backlog", true, false, false, null);
+        for (int i = 1; i < backlog; i++) {
+            channel.basicPublish("", "backlog", MessageProperties.MINIMAL_PERSISTENT_BASIC, new byte[16]);
+        }
+        publish(channel, "backlog", "last");
         ReconnectingClient.ConfirmedSend client = ReconnectingClient.QPID_JMS.connect(cluster);
         for (int round = 0; round < 3; round++) {
             client.send("before", 0);

@@ -18,6 +18,7 @@ import io.sluicemq.server.ReloadResult;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.TestCertificates;
 import jakarta.jms.JMSContext;
+import java.lang.management.ManagementFactory;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -25,9 +26,13 @@ import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import javax.management.ObjectName;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -132,6 +137,29 @@ class ClusterForwardingTest {
 
         Channel next = cluster.connect(factory, cluster.port("a")).createChannel();
         assertThat(next.queueDeclarePassive("auto-delete").getConsumerCount()).isZero();
+    }
+
+    @Test
+    void shouldNotRetainDiscardedEngines() throws Exception {
+        int before = liveEngines();
+        for (int i = 0; i < 8; i++) {
+            cluster.lead(i % 2 == 0 ? "b" : "a");
+            publish(cluster.connect("a").createChannel(), "epochs", "message");
+            assertThat(askFollower("GET", "/api/queues", "guest", "").body()).contains("epochs");
+        }
+        await().atMost(TIMEOUT).pollInterval(Duration.ofSeconds(1)).until(() -> liveEngines() <= before);
+    }
+
+    /** Counts the instances of the one class that every part of an engine refers to. */
+    private static int liveEngines() throws Exception {
+        String histogram = (String) ManagementFactory.getPlatformMBeanServer().invoke(
+                new ObjectName("com.sun.management:type=DiagnosticCommand"),
+                "gcClassHistogram",
+                new Object[] {new String[0]},
+                new String[] {String[].class.getName()});
+        Matcher row = Pattern.compile("(?m)(\\d+) +\\d+ +io\\.sluicemq\\S+\\.MemoryBudget$").matcher(histogram);
+        assertThat(row.find()).isTrue();
+        return Integer.parseInt(row.group(1));
     }
 
     @Test

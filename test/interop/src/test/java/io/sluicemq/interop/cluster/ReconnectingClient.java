@@ -110,7 +110,7 @@ enum ReconnectingClient {
                     + cluster.join("tcp://127.0.0.1:%d", ";") + "'");
             cluster.closing(connection::close);
             Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
-            var producer = session.createProducer(new AMQQueue("", name()));
+            var producer = session.createProducer(new AMQQueue("amq.direct", name()));
             return (body, reconnects) -> {
                 await().atMost(TIMEOUT).until(() -> reconnects == 0
                         || (connection.getLastFailoverTime() > 0 && !connection.isFailingOver()));
