@@ -97,6 +97,18 @@ class FilterContractTest {
         session.unsubscribe("filtered");
     }
 
+    @Contract(ContractFeature.SELECTORS)
+    void shouldKeepASubscriptionsSelectorAcrossARestart(ContractFixture fixture) throws Exception {
+        ContractDestination topic = fixture.topic();
+        ((JmsContractSession) fixture.connectSubscriber().session()).subscribeDurably(topic, "even", "n % 2 = 0");
+
+        fixture.restart();
+
+        sendNumbers(fixture.confirmedSession(), topic, 1, 4);
+        fixture.awaitStored(2);
+        fixture.connectSubscriber().session().unsubscribe("even");
+    }
+
     @Contract(ContractFeature.NO_LOCAL)
     @Spec("1.0 §3.5.3")
     void shouldNotDeliverAConnectionsOwnMessages(ContractFixture fixture) throws Exception {
