@@ -34,6 +34,7 @@ jobs:
           test/run simulate --seeds 5000
           test/run crash --rounds 50
           test/run fuzz --seconds 300
+          test/run jazzer --seconds 300
       - uses: actions/upload-artifact@v4
         if: always()
         with:

@@ -1,0 +1,143 @@
+package io.sluicemq.hostile.fuzz;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFilter;
+import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
+import io.sluicemq.protocol.amqp091.codec.RawArguments;
+import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
+import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
+import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
+import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
+import io.sluicemq.selector.InvalidSelectorException;
+import io.sluicemq.selector.SelectorCompiler;
+import java.lang.reflect.Method;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.apache.qpid.protonj2.types.Binary;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.messaging.Data;
+import org.apache.qpid.protonj2.types.messaging.DeliveryAnnotations;
+
+/** Lists the fuzz targets. */
+final class FuzzTargets {
+
+    private static final List<FuzzedProtocol> PROTOCOLS = List.of(
+            new FuzzedAmqp091("amqp091", 0x00_00_09_01, "RabbitMQ"),
+            new FuzzedAmqp091("amqp09", 0x01_01_00_09, "qpid"),
+            new FuzzedAmqp091("amqp08", 0x01_01_08_00, "qpid"),
+            new FuzzedAmqp010(),
+            new FuzzedAmqp10());
+
+    private FuzzTargets() {}
+
+    static List<FuzzTarget> all() {
+        List<FuzzTarget> all = new ArrayList<>();
+        for (FuzzedProtocol protocol : PROTOCOLS) {
+            String name = protocol.name();
+            byte[] login = protocol.login();
+            byte[] header = Arrays.copyOf(login, 8); // protocol detection has matched it
+            all.add(new FuzzTarget(
+                    name + "-login",
+                    List.of(Arrays.copyOfRange(login, header.length, login.length)),
+                    input -> converse(protocol, header, input)));
+            all.add(new FuzzTarget(name + "-session", protocol.conversations(), input -> converse(protocol, login, input)));
+            all.add(new FuzzTarget(name + "-message", protocol.messages(), input -> convert(protocol, input)));
+        }
+        all.add(new FuzzTarget(
+                "selector",
+                texts(FuzzedProtocol.SELECTOR, "NOT (-n * 1.5e3 / 0x1F BETWEEN 07 AND 9L) AND s NOT IN ('a', 'it''s')",
+                        "s LIKE '_!%%' ESCAPE '!' OR t IS NOT NULL AND n + 1 <> 2"),
+                FuzzTargets::select));
+        all.add(new FuzzTarget("link-metadata", List.of(linkMetadata()), FuzzTargets::receiveForwarded));
+        all.add(sasl("sasl-plain", "SaslPlainResponseParser", "\0guest\0guest"));
+        all.add(sasl("sasl-amqplain", "AmqplainResponseParser", "\5LOGINS\0\0\0\1a\bPASSWORDS\0\0\0\1b"));
+        all.add(sasl("sasl-scram-first", "ScramMessageParser$ClientFirst", "n,,n=a=2Cb,r=nonce"));
+        all.add(sasl("sasl-scram-final", "ScramMessageParser$ClientFinal", "c=biws,r=nonce,p=" + "A".repeat(43) + "="));
+        return all;
+    }
+
+    private static List<byte[]> texts(String... texts) {
+        return Stream.of(texts).map(text -> text.getBytes(UTF_8)).toList();
+    }
+
+    private static boolean converse(FuzzedProtocol protocol, byte[] prefix, byte[] input) {
+        FuzzedBroker broker = new FuzzedBroker();
+        broker.connect(protocol).send(prefix).send(input);
+        boolean open = broker.counters().channels() > 0;
+        broker.disconnectAll();
+        return open;
+    }
+
+    /** Delivers a message to a subscriber of every protocol. No message may disconnect a subscriber. */
+    private static boolean convert(FuzzedProtocol publisher, byte[] content) {
+        FuzzedBroker broker = new FuzzedBroker();
+        PROTOCOLS.forEach(each -> broker.connect(each).send(each.login()).send(each.subscribe()));
+        broker.connect(publisher).send(publisher.login()).send(publisher.publish(content));
+        BrokerCounters counters = broker.counters();
+        if (counters.consumers() != PROTOCOLS.size()) {
+            throw new AssertionError("a subscriber was disconnected: " + counters);
+        }
+        broker.disconnectAll();
+        return counters.unsettledMessages() == PROTOCOLS.size();
+    }
+
+    private static boolean select(byte[] text) {
+        Message message = new Message(
+                Amqp091MessageFormat.INSTANCE, "", "", List.of(), FuzzedAmqp091.properties("text/plain"), new byte[0],
+                true, 4, Message.NO_TTL, null);
+        try {
+            MessageFilter filter = SelectorCompiler.parse(new String(text, UTF_8));
+            if (filter != null && filter.matches(message) != SelectorCompiler.parse(filter.text()).matches(message)) {
+                throw new AssertionError("the selector's stored text has a different meaning");
+            }
+            return true;
+        } catch (InvalidSelectorException e) {
+            return false;
+        }
+    }
+
+    /** Format, header, exchange, key, other keys, durable, priority, time-to-live, path and dead-letter history. */
+    private static byte[] linkMetadata() {
+        return new RawArguments()
+                .longString(Amqp091MessageFormat.INSTANCE.name()).longString(FuzzedAmqp091.properties("text/plain"))
+                .longString("x").longString("k").longInt(0).octet(1).octet(4).longLong(1000)
+                .longInt(1).longString("node").longInt(0)
+                .toBytes();
+    }
+
+    /** Decodes a message from a linked broker. */
+    private static boolean receiveForwarded(byte[] metadata) {
+        byte[] sections = Amqp10TestFrames.join(
+                Amqp10TestFrames.encode(new DeliveryAnnotations(Map.of(Symbol.valueOf("x-sluice"), new Binary(metadata)))),
+                Amqp10TestFrames.encode(new Data(new byte[1])));
+        try {
+            Message message = new StoredMessageCodec(List.of(Amqp091MessageFormat.INSTANCE))
+                    .decode(new Amqp10MessageParser().read(sections, 0, sections.length), List.of());
+            return message.format().toPortable(message) != null;
+        } catch (MalformedMessageException e) {
+            return false;
+        }
+    }
+
+    /** Calls a package-private parser directly, because the authenticator hashes passwords on other threads. */
+    private static FuzzTarget sasl(String name, String parser, String seed) {
+        return new FuzzTarget(name, texts(seed), input -> {
+            try {
+                Method read = Class.forName("io.sluicemq.security." + parser).getDeclaredMethod("read", byte[].class);
+                read.setAccessible(true);
+                return read.invoke(null, (Object) input) != null;
+            } catch (ReflectiveOperationException e) {
+                if (e.getCause() != null && e.getCause().getClass().getSimpleName().equals("AuthenticationException")) {
+                    return false;
+                }
+                throw new IllegalStateException(e);
+            }
+        });
+    }
+}

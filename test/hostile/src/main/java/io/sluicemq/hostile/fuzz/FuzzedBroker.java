@@ -1,0 +1,114 @@
+package io.sluicemq.hostile.fuzz;
+
+import io.sluicemq.api.Authenticator;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.Protocol;
+import io.sluicemq.api.ProtocolEngine;
+import io.sluicemq.api.SaslExchange;
+import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.config.BrokerConfig;
+import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.protocol.common.ProtocolContext;
+import io.sluicemq.protocol.common.ProtocolSettings;
+import io.sluicemq.selector.InvalidSelectorException;
+import io.sluicemq.selector.SelectorCompiler;
+import io.sluicemq.testkit.FakeTransportConnection;
+import io.sluicemq.testkit.ManualLoopGroup;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Set;
+
+/** A broker for one input, without threads, sockets or a journal, so that every finding is reproducible. */
+final class FuzzedBroker {
+
+    /** Input arrives in pieces, so that frames are split and the broker responds between them. */
+    private static final int READ_BYTES = 24;
+
+    private static final ProtocolSettings SETTINGS = new ProtocolSettings(
+            "fuzz", Set.of("/"), 2047, 128 << 10, Duration.ofSeconds(60), Duration.ofSeconds(10), 1 << 20, 1 << 20, 100,
+            true, FuzzedBroker::selector);
+
+    private final ManualLoopGroup loops = new ManualLoopGroup(2);
+    private final List<Client> clients = new ArrayList<>();
+    private final BrokerEngine broker;
+    private int names;
+
+    FuzzedBroker() {
+        broker = new BrokerEngine(
+                new BrokerConfig(List.of("/"), 16 << 20, () -> "name" + names++).withFilters(FuzzedBroker::selector),
+                List.of(loops.get(0), loops.get(1)));
+    }
+
+    private static MessageFilter selector(String text) {
+        try {
+            return SelectorCompiler.parse(text);
+        } catch (InvalidSelectorException e) {
+            throw new IllegalArgumentException(e.getMessage(), e);
+        }
+    }
+
+    Client connect(FuzzedProtocol protocol) {
+        FakeTransportConnection wire = new FakeTransportConnection(loops.get(clients.size() % loops.size()));
+        Protocol server = protocol.create(new ProtocolContext(broker, new AcceptAll(), SETTINGS));
+        Client client = new Client(wire, wire.loop().call(() -> server.open(wire)));
+        wire.engine(client.engine);
+        clients.add(client);
+        return client;
+    }
+
+    BrokerCounters counters() {
+        var counters = broker.counters();
+        loops.runAll();
+        return counters.join();
+    }
+
+    /** Runs short timers, drops all connections and checks that they left nothing behind. */
+    void disconnectAll() {
+        loops.advance(Duration.ofMillis(100).toNanos());
+        clients.forEach(client -> client.wire.loop().run(client.engine::closed));
+        loops.runAll();
+        BrokerCounters left = counters();
+        if (left.connections() != 0 || left.channels() != 0 || left.consumers() != 0 || left.parkedMessages() != 0
+                || left.unsettledMessages() > left.keptDeliveries() || left.messageBytes() < 0) {
+            throw new AssertionError("leaked resources: " + left);
+        }
+    }
+
+    record Client(FakeTransportConnection wire, ProtocolEngine engine) {
+
+        Client send(byte[] bytes) {
+            for (int from = 0; from < bytes.length && !wire.ended(); from += READ_BYTES) {
+                wire.receive(Arrays.copyOfRange(bytes, from, Math.min(bytes.length, from + READ_BYTES)));
+                wire.loop().runAll();
+                if (wire.writtenBytes().length > 0 && !wire.ended()) {
+                    wire.loop().run(engine::flushed);
+                }
+            }
+            return this;
+        }
+    }
+
+    private static final class AcceptAll implements Authenticator {
+        @Override
+        public List<String> mechanisms(Peer peer) {
+            return List.of("PLAIN");
+        }
+
+        @Override
+        public SaslExchange begin(String mechanism, Peer peer, Loop loop) {
+            return (_, reply) -> reply.onSuccess(new SaslStep.Success(UserPrincipal.named("guest", UserAccess.ALL), null));
+        }
+
+        @Override
+        public void renew(UserPrincipal user, byte[] secret, Peer peer, Loop loop, Callback<UserPrincipal> reply) {
+            reply.onSuccess(user);
+        }
+    }
+}

@@ -1,0 +1,2 @@
+/** Coverage-guided fuzzing of the network decoders with Jazzer. */
+package io.sluicemq.hostile.fuzz;

@@ -1,0 +1,41 @@
+package io.sluicemq.hostile.fuzz;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.Base64;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvFileSource;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Runs the fuzz targets without Jazzer: their seeds, a few fixed mutations, and the inputs of past findings. */
+class FuzzTargetsTest {
+
+    private static final int MUTATIONS = 10;
+
+    static List<FuzzTarget> targets() {
+        return FuzzTargets.all();
+    }
+
+    @ParameterizedTest
+    @MethodSource("targets")
+    void shouldAcceptSeedsAndSurviveMutations(FuzzTarget target) {
+        Random random = new Random(1);
+        for (byte[] seed : target.seeds()) {
+            assertThat(target.run(seed)).as("%s accepts seed %d", target, target.seeds().indexOf(seed)).isTrue();
+            for (int i = 0; i < MUTATIONS; i++) {
+                byte[] mutated = seed.clone();
+                mutated[random.nextInt(mutated.length)] = (byte) random.nextInt();
+                target.run(mutated);
+            }
+        }
+    }
+
+    @ParameterizedTest(name = "[{index}] {0}")
+    @CsvFileSource(resources = "regressions.txt", delimiter = ' ', maxCharsPerColumn = 8192)
+    void shouldSurvivePastFindings(String name, String base64) {
+        FuzzTarget target = targets().stream().filter(each -> each.name().equals(name)).findAny().orElseThrow();
+        target.run(Base64.getDecoder().decode(base64));
+    }
+}
