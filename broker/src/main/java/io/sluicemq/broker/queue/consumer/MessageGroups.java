@@ -110,7 +110,11 @@ public final class MessageGroups {
         return owner == null || owner == consumer || !owner.hasEnded() && !owner.matches(entry);
     }
 
-    /** Returns {@code consumer} or, for an unowned group, an equally eligible one with fewer groups. */
+    /**
+     * Returns {@code consumer} or, for an unowned group, an equally eligible one with fewer groups. If that one must
+     * first obtain shared credit, assigns the group to it and returns null; otherwise the consumer whose credit arrives
+     * first would own every group.
+     */
     public QueueConsumer chooseConsumer(QueueEntry entry, QueueConsumer consumer) {
         if (entry.group() == null || owners != null && owners[bucket(entry.group())] != null) {
             return consumer;
@@ -120,12 +124,19 @@ public final class MessageGroups {
             if (each.groups < chosen.groups
                     && !each.browses()
                     && each.rank() == consumer.rank()
-                    && each.canTake()
+                    && (each.canTake() || each.hasDemand() && each.isWindowOpen() && each.unsettled() <= consumer.unsettled())
+
                     && consumers.isEligible(each)
                     && each.matchCost(entry) <= MessageFilter.INLINE_COST
                     && each.matches(entry)) {
                 chosen = each;
             }
+        }
+        if (chosen != consumer && !chosen.canTake()) {
+            owners[bucket(entry.group())] = chosen;
+            chosen.groups++;
+            chosen.mayMatch = true;
+            return null;
         }
         return chosen;
     }

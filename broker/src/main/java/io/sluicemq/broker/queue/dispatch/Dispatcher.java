@@ -167,6 +167,10 @@ public final class Dispatcher {
             return true;
         }
         QueueConsumer receiver = groups.chooseConsumer(entry, consumer);
+        if (receiver == null) {
+            consumers.offer(consumer);
+            return true;
+        }
         take(entry, receiver);
         consumers.offer(receiver);
         consumers.offer(consumer);
