@@ -51,6 +51,10 @@ final class ChannelTopologyHandler {
 
     void declareExchange(ChannelMethod.ExchangeDeclare method) {
         String name = method.exchange();
+        if (name.isEmpty() && method.type().equals("direct") && connection.peer().qpidJms()) {
+            exchangeDeclared(method); // it declares the exchange of every binding URL
+            return;
+        }
         if (rejectIfDefault(name, MethodId.EXCHANGE_DECLARE)) {
             return;
         }
