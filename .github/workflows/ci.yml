@@ -35,6 +35,7 @@ jobs:
           test/run crash --rounds 50
           test/run fuzz --seconds 300
           test/run jazzer --seconds 300
+          test/run jazzer --seconds 120 --targets codec
       - uses: actions/upload-artifact@v4
         if: always()
         with:

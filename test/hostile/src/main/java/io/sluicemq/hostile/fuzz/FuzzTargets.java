@@ -4,9 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.PortableMessage;
 import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.protocol.amqp010.message.Amqp010MessageFormat;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
+import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
+import io.sluicemq.protocol.amqp091.conversion.PortableToAmqp091Converter;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
@@ -49,16 +54,20 @@ final class FuzzTargets {
             all.add(new FuzzTarget(name + "-session", protocol.conversations(), input -> converse(protocol, login, input)));
             all.add(new FuzzTarget(name + "-message", protocol.messages(), input -> convert(protocol, input)));
         }
+        // These need no broker and run much faster.
+        all.add(stored("codec-amqp091", PROTOCOLS.getFirst(), Amqp091MessageFormat.INSTANCE));
+        all.add(stored("codec-amqp010", new FuzzedAmqp010(), Amqp010MessageFormat.INSTANCE));
+        all.add(new FuzzTarget("codec-amqp10", new FuzzedAmqp10().messages(), FuzzTargets::parseSections));
         all.add(new FuzzTarget(
-                "selector",
+                "codec-selector",
                 texts(FuzzedProtocol.SELECTOR, "NOT (-n * 1.5e3 / 0x1F BETWEEN 07 AND 9L) AND s NOT IN ('a', 'it''s')",
                         "s LIKE '_!%%' ESCAPE '!' OR t IS NOT NULL AND n + 1 <> 2"),
                 FuzzTargets::select));
-        all.add(new FuzzTarget("link-metadata", List.of(linkMetadata()), FuzzTargets::receiveForwarded));
-        all.add(sasl("sasl-plain", "SaslPlainResponseParser", "\0guest\0guest"));
-        all.add(sasl("sasl-amqplain", "AmqplainResponseParser", "\5LOGINS\0\0\0\1a\bPASSWORDS\0\0\0\1b"));
-        all.add(sasl("sasl-scram-first", "ScramMessageParser$ClientFirst", "n,,n=a=2Cb,r=nonce"));
-        all.add(sasl("sasl-scram-final", "ScramMessageParser$ClientFinal", "c=biws,r=nonce,p=" + "A".repeat(43) + "="));
+        all.add(new FuzzTarget("codec-link-metadata", List.of(linkMetadata()), FuzzTargets::receiveForwarded));
+        all.add(sasl("codec-sasl-plain", "SaslPlainResponseParser", "\0guest\0guest"));
+        all.add(sasl("codec-sasl-amqplain", "AmqplainResponseParser", "\5LOGINS\0\0\0\1a\bPASSWORDS\0\0\0\1b"));
+        all.add(sasl("codec-sasl-scram-first", "ScramMessageParser$ClientFirst", "n,,n=a=2Cb,r=nonce"));
+        all.add(sasl("codec-sasl-scram-final", "ScramMessageParser$ClientFinal", "c=biws,r=nonce,p=" + "A".repeat(43) + "="));
         return all;
     }
 
@@ -68,7 +77,7 @@ final class FuzzTargets {
 
     private static boolean converse(FuzzedProtocol protocol, byte[] prefix, byte[] input) {
         FuzzedBroker broker = new FuzzedBroker();
-        broker.connect(protocol).send(prefix).send(input);
+        broker.connect(protocol).prepare(prefix).send(input);
         boolean open = broker.counters().channels() > 0;
         broker.disconnectAll();
         return open;
@@ -77,14 +86,44 @@ final class FuzzTargets {
     /** Delivers a message to a subscriber of every protocol. No message may disconnect a subscriber. */
     private static boolean convert(FuzzedProtocol publisher, byte[] content) {
         FuzzedBroker broker = new FuzzedBroker();
-        PROTOCOLS.forEach(each -> broker.connect(each).send(each.login()).send(each.subscribe()));
-        broker.connect(publisher).send(publisher.login()).send(publisher.publish(content));
+        PROTOCOLS.forEach(each -> broker.connect(each).prepare(each.login()).prepare(each.subscribe()));
+        broker.connect(publisher).prepare(publisher.login()).send(publisher.publish(content));
         BrokerCounters counters = broker.counters();
         if (counters.consumers() != PROTOCOLS.size()) {
             throw new AssertionError("a subscriber was disconnected: " + counters);
         }
         broker.disconnectAll();
         return counters.unsettledMessages() == PROTOCOLS.size();
+    }
+
+    private static FuzzTarget stored(String name, FuzzedProtocol protocol, MessageFormat format) {
+        return new FuzzTarget(name, protocol.messages(), input -> {
+            List<byte[]> parts = FuzzedProtocol.split(input);
+            return format.isValidHeader(parts.getFirst()) && readAll(new Message(
+                    format, "", "", List.of(), parts.getFirst(), parts.getLast(), true, 4, Message.NO_TTL, null));
+        });
+    }
+
+    private static boolean parseSections(byte[] input) {
+        try {
+            return readAll(new Amqp10MessageParser().read(input, 0, input.length).toMessage("", "", null, 0));
+        } catch (MalformedMessageException e) {
+            return false;
+        }
+    }
+
+    /** Once a message is accepted, no way of reading it may fail. */
+    private static boolean readAll(Message message) {
+        MessageFormat format = message.format();
+        format.headers(message);
+        format.group(message);
+        format.originalExpiration(message);
+        for (String name : List.of("n", "JMSMessageID", "JMSCorrelationID", "JMSTimestamp", "JMSXUserID")) {
+            format.selectorValue(message, name);
+        }
+        PortableMessage portable = format.toPortable(message);
+        BasicProperties.of(PortableToAmqp091Converter.of(portable, true, null).properties().bytes());
+        return true;
     }
 
     private static boolean select(byte[] text) {
@@ -119,7 +158,7 @@ final class FuzzTargets {
         try {
             Message message = new StoredMessageCodec(List.of(Amqp091MessageFormat.INSTANCE))
                     .decode(new Amqp10MessageParser().read(sections, 0, sections.length), List.of());
-            return message.format().toPortable(message) != null;
+            return readAll(message);
         } catch (MalformedMessageException e) {
             return false;
         }

@@ -83,9 +83,18 @@ final class FuzzedBroker {
 
     record Client(FakeTransportConnection wire, ProtocolEngine engine) {
 
+        /** Sends input that is not being fuzzed in one piece, which is faster. */
+        Client prepare(byte[] bytes) {
+            return send(bytes, bytes.length);
+        }
+
         Client send(byte[] bytes) {
-            for (int from = 0; from < bytes.length && !wire.ended(); from += READ_BYTES) {
-                wire.receive(Arrays.copyOfRange(bytes, from, Math.min(bytes.length, from + READ_BYTES)));
+            return send(bytes, READ_BYTES);
+        }
+
+        private Client send(byte[] bytes, int readBytes) {
+            for (int from = 0; from < bytes.length && !wire.ended(); from += readBytes) {
+                wire.receive(Arrays.copyOfRange(bytes, from, Math.min(bytes.length, from + readBytes)));
                 wire.loop().runAll();
                 if (wire.writtenBytes().length > 0 && !wire.ended()) {
                     wire.loop().run(engine::flushed);

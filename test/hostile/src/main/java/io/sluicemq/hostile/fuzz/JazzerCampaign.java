@@ -18,7 +18,7 @@ public final class JazzerCampaign implements Callable<Void> {
     @Option(names = "--seconds", description = "Total duration.")
     int seconds = 120;
 
-    @Option(names = "--targets", description = "Part of the target names, such as amqp10, message or selector.")
+    @Option(names = "--targets", description = "Part of the target names, such as amqp10, message or codec.")
     String targets = "";
 
     @Option(names = "--findings", description = "Number of distinct findings after which to stop.")

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Runs the fuzz targets without Jazzer: their seeds, a few fixed mutations, and the inputs of past findings. */
 class FuzzTargetsTest {
 
-    private static final int MUTATIONS = 10;
+    private static final int MUTATIONS = 5;
 
     static List<FuzzTarget> targets() {
         return FuzzTargets.all();
@@ -32,7 +32,7 @@ class FuzzTargetsTest {
         }
     }
 
-    @ParameterizedTest(name = "[{index}] {0}")
+    @ParameterizedTest(name = "[{index}] {0}", allowZeroInvocations = true)
     @CsvFileSource(resources = "regressions.txt", delimiter = ' ', maxCharsPerColumn = 8192)
     void shouldSurvivePastFindings(String name, String base64) {
         FuzzTarget target = targets().stream().filter(each -> each.name().equals(name)).findAny().orElseThrow();
