@@ -73,7 +73,9 @@ public final class ManualLoop implements Loop {
     @Override
     public Timer schedule(long delayNanos, Runnable task) {
         assertCurrent();
-        ManualTimer timer = new ManualTimer(nanoTime() + Math.max(0, delayNanos), timersScheduled++, task);
+        // As on a real loop, a very long delay must not overflow into the past.
+        long deadline = nanoTime() + Math.clamp(delayNanos, 0, Long.MAX_VALUE / 2);
+        ManualTimer timer = new ManualTimer(deadline, timersScheduled++, task);
         timers.add(timer);
         return () -> timers.remove(timer);
     }
