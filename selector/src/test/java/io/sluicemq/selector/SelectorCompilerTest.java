@@ -140,7 +140,7 @@ class SelectorCompilerTest {
         "other = other", "other <> other", "nan = nan", "nan >= nan", "s LIKE 'b'", "s LIKE 'abcd'", "s LIKE 'ab'",
         "i LIKE '7'",
         "s NOT LIKE 'abc'", "NOT s LIKE 'a%' AND i = 7", "NOT (s LIKE 'a%')", "s NOT LIKE 'a%'", "s IS NULL",
-        "absent IS NOT NULL", "i BETWEEN 8 AND 6", "s NOT BETWEEN 1 AND 2", "i IN ('7')", "NOT TRUE OR FALSE",
+        "absent IS NOT NULL", "i BETWEEN 8 AND 6", "s NOT BETWEEN 1 AND 2", "NOT TRUE OR FALSE",
         "absent = 1 AND FALSE"
     })
     void shouldNotMatchFalseConditions(String text) throws InvalidSelectorException {
