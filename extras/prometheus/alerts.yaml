@@ -13,7 +13,7 @@ groups:
           runbook: >-
             The address is full and its policy blocks producers, which may time out. Run `sluicemq why ADDRESS` to see
             the blocked producers and the consumers that could free capacity. Speed up or add consumers, or raise the
-            limit in address-settings (or through the HTTP API, until the next reload).
+            limit in address-settings (or through the HTTP API).
       - alert: SluiceMQQueueGrowing
         expr: >-
           sluicemq_queue_messages{state="ready"} > 1000

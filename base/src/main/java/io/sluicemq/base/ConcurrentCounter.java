@@ -11,6 +11,10 @@ public final class ConcurrentCounter {
         value.addAndGet(occurrences);
     }
 
+    public long getAndIncrement() {
+        return value.getAndIncrement();
+    }
+
     public long sum() {
         return value.get();
     }

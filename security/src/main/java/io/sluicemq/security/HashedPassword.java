@@ -1,5 +1,6 @@
 package io.sluicemq.security;
 
+import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.Objects;
 
@@ -63,6 +64,16 @@ public final class HashedPassword {
      */
     public static HashedPassword of(String password) {
         return of(password, ScramHash.SHA_256.iterations(), ScramHash.SHA_512.iterations());
+    }
+
+    /** Like {@link #of}, with the minimum iteration count, for a password that the configuration has in plain text. */
+    public static HashedPassword ofConfigured(String password) {
+        return of(password, ScramKeys.MIN_ITERATIONS, ScramKeys.MIN_ITERATIONS);
+    }
+
+    /** Verifies a password. Do not call on an event loop. */
+    public boolean isHashOf(String password) {
+        return matches(password.getBytes(StandardCharsets.UTF_8), SaslPrep.prepare(password));
     }
 
     static HashedPassword of(String password, int iterations256, int iterations512) {

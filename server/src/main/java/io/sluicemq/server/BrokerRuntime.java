@@ -64,6 +64,7 @@ final class BrokerRuntime {
 
     private UserRegistry users;
     private FailureCountingAuthenticator authenticator;
+    private SharedSettings settings;
     private ConfigReloader reloader;
     /** Null for a single broker. */
     private ClusterNode node;
@@ -109,6 +110,7 @@ final class BrokerRuntime {
     private void openSettings(ServerConfig config) {
         users = new UserRegistry(config, started.stored(), started.users(), this::onUsersChanged);
         authenticator = new FailureCountingAuthenticator(users.authenticator());
+        settings = new SharedSettings(this, started);
         reloader = new ConfigReloader(this, started);
     }
 
@@ -119,16 +121,18 @@ final class BrokerRuntime {
 
     /** The configuration from which the next engine is built. */
     ServerConfig effectiveConfig() {
-        return config();
+        return settings.effectiveConfig();
     }
 
     /** The replicated documents of a new cluster. */
-    Map<String, byte[]> initialDocuments() throws IOException {
-        return Map.of();
+    Map<String, byte[]> initialDocuments() {
+        return settings.initialDocuments();
     }
 
     /** Applies the replicated documents. Called only while no engine is attached. */
-    void loadDocuments(Map<String, byte[]> documents) {}
+    void loadDocuments(Map<String, byte[]> documents) {
+        settings.load(documents);
+    }
 
     void startEngine(EngineRuntime engine, ServerConfig config, Consumer<String> onJournalFailed) {
         engine.start(config, authenticator, failures, onJournalFailed);
@@ -141,11 +145,13 @@ final class BrokerRuntime {
      */
     void attach(EngineRuntime next, Epoch epoch) {
         serving = next;
+        settings.setEpoch(epoch);
         reloader.startLinks(next); // the queues of static bridges must exist before clients publish
     }
 
     /** Called after an epoch has ended and before its event loops stop, even if its engine was never attached. */
     void detach() {
+        settings.setEpoch(null);
         serving = null;
     }
 
@@ -179,7 +185,7 @@ final class BrokerRuntime {
         ServerMetricsCollector metrics = new ServerMetricsCollector(this, loops, authenticator);
         LocalServerAdmin server = new LocalServerAdmin(this, authenticator, loops.get(0), operations, metrics);
         management.openHttp(operations, server);
-        management.openAdminSocket(operations, server, users);
+        management.openAdminSocket(operations, server, this);
     }
 
     private void bindListeners(NettyLoopGroup loops) {
@@ -302,6 +308,10 @@ final class BrokerRuntime {
         return node == null
                 ? serving.links().engine()
                 : EngineProxy.of(LinkAdmin.class, this, each -> each.links().engine());
+    }
+
+    SharedSettings settings() {
+        return settings;
     }
 
     ConfigReloader reloader() {

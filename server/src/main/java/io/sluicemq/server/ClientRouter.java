@@ -16,6 +16,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -49,7 +50,7 @@ final class ClientRouter {
             case REDIRECT -> new Amqp10Redirect(
                     loops.get(0),
                     runtime.authenticator(),
-                    Amqp10Provider.options(ProtocolFactory.settingsOf(runtime.config())),
+                    Amqp10Provider.options(ProtocolFactory.settingsOf(runtime.config(), Set.of())),
                     () -> Optional.ofNullable(leader).map(this.config.clientUris()::get));
         };
         listeners.forEach(each -> followerServices.put(each, each.newService(loops, List.of(protocol), false)));

@@ -3,27 +3,21 @@ package io.sluicemq.server;
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.option.ConfigLocation;
-import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
-import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.server.config.ConfigDiff;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.HttpConfigKeys;
 import io.sluicemq.server.config.ListenerConfig;
 import io.sluicemq.server.config.ListenerConfigKeys;
-import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.transport.TlsServerContext;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Applies reloads and runtime overrides to a running broker, one at a time. Must not be called on an event loop. */
+/** Applies reloads to a running broker, one at a time. Must not be called on an event loop. */
 final class ConfigReloader {
 
     private static final Logger LOG = LoggerFactory.getLogger(ConfigReloader.class);
@@ -32,72 +26,20 @@ final class ConfigReloader {
 
     private final BrokerRuntime runtime;
     private final ReloadableConfig.LoadedConfig started;
-    private final RuntimeAddressOverrides overrides = new RuntimeAddressOverrides();
-    private final VirtualHostLimitRegistry hostLimits;
     /** The most recently loaded configuration. */
     private ReloadableConfig.LoadedConfig current;
     /** Null for plain HTTP. */
     private TlsServerContext httpTls;
-    private AddressSettings addressSettings;
 
     ConfigReloader(BrokerRuntime runtime, ReloadableConfig.LoadedConfig loaded) {
         this.runtime = runtime;
         this.started = loaded;
         this.current = loaded;
-        this.addressSettings = loaded.config().addressSettings();
-        this.hostLimits = new VirtualHostLimitRegistry(runtime, loaded.config());
         this.httpTls = loaded.config().http().enabled() ? loaded.httpTls() : null;
     }
 
     synchronized ConfigValues settings() {
         return current.settings();
-    }
-
-    synchronized void replaceAddressSettings(List<AddressOptions> rules) {
-        runtime.requireRunning();
-        ConfigLocation location = ConfigLocation.of("the call");
-        ConfigValues settings = new ConfigValues(ServerConfigKeys.ROOT, location);
-        List<ConfigProblem> problems = new ArrayList<>();
-        rules.forEach(rule -> rule.addTo(settings, location, problems));
-        apply(new AddressSettings(RuntimeAddressOverrides.validate(settings, problems), addressSettings.topics()));
-        overrides.onReplaced();
-    }
-
-    /**
-     * Overrides keys of one address pattern until the next {@link #reload}. Other keys and patterns are not affected.
-     *
-     * @throws IllegalArgumentException if a key or value is invalid; nothing is changed
-     */
-    synchronized void limitAddresses(String match, Map<String, String> limits) {
-        runtime.requireRunning();
-        Map<String, String> canonical = new LinkedHashMap<>();
-        AddressSettings.Rule parsed = RuntimeAddressOverrides.parse(match, limits, canonical);
-        List<AddressSettings.Rule> rules = new ArrayList<>();
-        for (AddressSettings.Rule rule : addressSettings.rules()) {
-            if (rule.match().equals(match)) {
-                parsed = parsed.withDefaults(rule);
-            } else {
-                rules.add(rule);
-            }
-        }
-        rules.add(parsed);
-        apply(new AddressSettings(rules, addressSettings.topics()));
-        overrides.set(match, canonical);
-    }
-
-    /** The overrides set by {@link #limitAddresses} since the last reload, by pattern. */
-    Map<String, Map<String, String>> runtimeLimits() {
-        return overrides.all();
-    }
-
-    VirtualHostLimitRegistry hostLimits() {
-        return hostLimits;
-    }
-
-    private void apply(AddressSettings settings) {
-        addressSettings = settings;
-        runtime.serving()
-                .ifPresent(each -> each.await(engine -> engine.addressSettings(settings), "applying address settings"));
     }
 
     /** @param actor the actor recorded in the audit log */
@@ -107,24 +49,17 @@ final class ConfigReloader {
             throw new IllegalStateException("this broker was started without a configuration file");
         }
         ReloadableConfig.LoadedConfig next = started.source().read();
-        runtime.users().replace(next.config(), next.stored(), next.users(), actor);
-        AddressSettings before = addressSettings;
-        apply(next.config().addressSettings());
-        List<String> reverted = overrides.revert(before, addressSettings);
-        VirtualHostLimitRegistry.ReloadOutcome hosts = hostLimits.replace(next.config());
         List<String> applied = ConfigDiff.keys(current.settings(), next.settings());
         List<String> needRestart = ConfigDiff.keys(started.settings(), next.settings());
         applied.retainAll(ReloadResult.RELOADABLE);
         needRestart.removeAll(ReloadResult.RELOADABLE);
         reloadTls(next, applied, needRestart);
-        reloadLinks(next, applied);
         runtime.node().ifPresent(node -> node.reload(next.cluster(), applied, needRestart));
-        applied.addAll(reverted);
-        applied.addAll(hosts.reverted());
-        hosts.needRestart()
-                .forEach(name -> needRestart.add("virtual-host-limits of '" + name + "', which had none"));
+        // After the node's own settings, which may be what it needs to reach a leader.
+        runtime.settings().reload(next, actor, applied, needRestart);
+        reloadLinks(next, applied);
         current = next;
-        ReloadResult reload = new ReloadResult(next.source().file(), applied, needRestart);
+        ReloadResult reload = new ReloadResult(next.source().file(), applied, needRestart.stream().distinct().toList());
         LogEvent.CONFIGURATION_RELOADED.log(LOG, "{}", reload);
         AuditLogger.logChange(LogEvent.RELOAD_AUDIT, actor, reload.toString());
         return reload;

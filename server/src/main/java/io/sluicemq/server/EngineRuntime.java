@@ -57,6 +57,10 @@ final class EngineRuntime {
     private final SegmentQuarantine quarantine;
     private final Set<CompletableFuture<?>> pendingOperations = ConcurrentHashMap.newKeySet();
     private volatile RuntimeException operationFailure;
+
+    /** The names that the protocols recognize. */
+    private final Set<String> virtualHosts = ConcurrentHashMap.newKeySet();
+
     private NettyLoopGroup loops;
     private BrokerEngine engine;
     private BrokerAdmin operations;
@@ -76,7 +80,8 @@ final class EngineRuntime {
             TaskFailureHandler failures,
             Consumer<String> onJournalFailed) {
         loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay());
-        ProtocolFactory factory = new ProtocolFactory(config, () -> links.engine());
+        virtualHosts.addAll(config.virtualHosts());
+        ProtocolFactory factory = new ProtocolFactory(config, virtualHosts, () -> links.engine());
         BrokerConfig brokerConfig = new BrokerConfig(config.virtualHosts(), config.limits().messageMemory())
                 .withFormats(factory.formats())
                 .withMaxTransactionBytes(maxTransactionBytes(config))
@@ -161,6 +166,20 @@ final class EngineRuntime {
     /** Waits until changed entries have drained and new ones have started, but not until they are connected. */
     void applyLinks(List<LinkConfig> configs) {
         await(_ -> links.engine().apply(configs), "applying bridges and federations");
+    }
+
+    /** Adds missing virtual hosts and applies their limits. Returns the hosts whose size limits need a restart. */
+    List<String> applyVirtualHosts(ServerConfig config) {
+        virtualHosts.addAll(config.virtualHosts());
+        virtualHosts.retainAll(Set.copyOf(config.virtualHosts()));
+        for (String name : config.virtualHosts()) {
+            if (!engine.virtualHosts().contains(name)) {
+                await(each -> each.addVirtualHost(name, config.addressSettings(), config.virtualHostLimits()),
+                        "creating a virtual host");
+            }
+        }
+        engine.hostLimits(config.hostLimits());
+        return engine.virtualHostLimits(config.virtualHostLimits());
     }
 
     void drainLinks() {

@@ -16,8 +16,10 @@ import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.admin.StorageWarning;
+import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.AuditLogger;
@@ -179,24 +181,59 @@ final class LocalServerAdmin implements ServerAdmin {
 
     @Override
     public void setAddressLimits(AdminCaller actor, String match, Map<String, String> limits) {
-        broker.reloader().limitAddresses(match, limits);
+        broker.settings().limitAddresses(match, limits);
         AuditLogger.logChange(LogEvent.LIMITS_SET, actor.toString(),
                 "set limits of addresses '" + match + "': " + limits);
     }
 
     @Override
+    public boolean clearAddressLimits(AdminCaller actor, String match) {
+        boolean found = broker.settings().clearAddressLimits(match);
+        if (found) {
+            AuditLogger.logChange(LogEvent.LIMITS_SET, actor.toString(), "cleared limits of addresses '" + match + "'");
+        }
+        return found;
+    }
+
+    @Override
+    public VirtualHostMetadata virtualHostMetadata(String name) {
+        return broker.settings().stored().virtualHosts().getOrDefault(name, VirtualHostMetadata.NONE);
+    }
+
+    @Override
+    public boolean putVirtualHost(AdminCaller actor, String name, VirtualHostMetadata metadata) {
+        boolean created = broker.settings().putVirtualHost(name, metadata);
+        AuditLogger.logChange(
+                LogEvent.VIRTUAL_HOST_AUDIT, actor.toString(), (created ? "created" : "updated") + " vhost '" + name + "'");
+        if (created && users().find(actor.user().name()).filter(UserView::changeable).isPresent()) {
+            List<String> all = List.of("#");
+            users().grant(actor.user().name(), name, new PermissionPatterns(all, all, all), actor.toString());
+        }
+        return created;
+    }
+
+    @Override
+    public boolean deleteVirtualHost(AdminCaller actor, String name) {
+        boolean found = broker.settings().deleteVirtualHost(name, actor.toString());
+        if (found) {
+            AuditLogger.logChange(LogEvent.VIRTUAL_HOST_AUDIT, actor.toString(), "deleted vhost '" + name + "'");
+        }
+        return found;
+    }
+
+    @Override
     public Map<String, Map<String, String>> runtimeLimits() {
-        return broker.reloader().runtimeLimits();
+        return broker.settings().stored().copy().addressSettings();
     }
 
     @Override
     public Map<String, Map<String, Long>> virtualHostLimits() {
-        return broker.reloader().hostLimits().all();
+        return broker.settings().virtualHostLimits();
     }
 
     @Override
     public void setVirtualHostLimit(AdminCaller actor, String virtualHost, String limit, Optional<Long> max) {
-        broker.reloader().hostLimits().set(virtualHost, limit, max);
+        broker.settings().limitVirtualHost(virtualHost, limit, max);
         String text = "set the limit " + limit + " of vhost '" + virtualHost + "': "
                 + max.map(String::valueOf).orElse("none");
         AuditLogger.logChange(LogEvent.LIMITS_SET, actor.toString(), text);

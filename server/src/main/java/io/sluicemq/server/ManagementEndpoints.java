@@ -15,7 +15,6 @@ import io.sluicemq.management.http.LeaderForwarder;
 import io.sluicemq.management.metrics.HealthHttpRoutes;
 import io.sluicemq.management.metrics.MetricsHttpRoutes;
 import io.sluicemq.server.config.HttpConfig;
-import io.sluicemq.server.users.UserRegistry;
 import io.sluicemq.transport.TlsServerContext;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -98,15 +97,15 @@ final class ManagementEndpoints {
     }
 
     /** A failure is not fatal: the broker works without the socket. */
-    void openAdminSocket(BrokerAdmin operations, LocalServerAdmin server, UserRegistry users) {
+    void openAdminSocket(BrokerAdmin operations, LocalServerAdmin server, BrokerRuntime runtime) {
         Path data = started.config().data();
         if (data == null) {
             return;
         }
         AdminSocket.Handler handler =
-                new AdminSocketHandler(operations, server, () -> LocalServerAdmin.reloadUsers(users));
+                new AdminSocketHandler(operations, server, () -> LocalServerAdmin.reloadUsers(runtime.users()));
         if (forwarder != null) {
-            handler = forwarder.start(() -> api(operations, server), handler);
+            handler = forwarder.start(() -> api(operations, server), new SharedSettingsCommands(runtime, handler));
         }
         try {
             admin = AdminSocket.open(data, handler);

@@ -29,16 +29,17 @@ final class ProtocolFactory {
     private final List<ProtocolProvider> providers;
     private final ProtocolSettings settings;
 
-    ProtocolFactory(ServerConfig config, Supplier<BrokerLinkEngine> links) {
+    /** @param virtualHosts a live, thread-safe view */
+    ProtocolFactory(ServerConfig config, Set<String> virtualHosts, Supplier<BrokerLinkEngine> links) {
         providers = List.of(new Amqp091Provider(), new Amqp10Provider(links), new Amqp010Provider());
-        settings = settingsOf(config);
+        settings = settingsOf(config, virtualHosts);
     }
 
-    static ProtocolSettings settingsOf(ServerConfig config) {
+    static ProtocolSettings settingsOf(ServerConfig config, Set<String> virtualHosts) {
         LimitsConfig limits = config.limits();
         return new ProtocolSettings(
                 ProductVersion.get(),
-                Set.copyOf(config.virtualHosts()),
+                virtualHosts,
                 limits.channelMax(),
                 limits.frameMax(),
                 limits.heartbeat(),

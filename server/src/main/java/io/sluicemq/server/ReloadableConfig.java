@@ -6,6 +6,7 @@ import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
+import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.security.UserAccountsSnapshot;
 import io.sluicemq.server.config.ClusterConfig;
 import io.sluicemq.server.config.ClusterConfigReader;
@@ -94,7 +95,17 @@ record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride>
     /** Returns null if the users file is optional and absent. */
     private static UsersFileContents stored(ServerConfig config) throws ConfigException {
         UsersFile file = config.usersFile() == null ? null : new UsersFile(config.usersFile());
-        return file != null && (config.usersFileRequired() || file.exists()) ? file.read() : null;
+        if (file == null || !(config.usersFileRequired() || file.exists())) {
+            return null;
+        }
+        try {
+            return file.read();
+        } catch (ConfigException e) {
+            if (config.data() != null && ClusterDirectory.isMember(config.data())) {
+                return UsersFileContents.empty(); // the node restores this copy from the replicated users
+            }
+            throw e;
+        }
     }
 
     private static UserAccountsSnapshot users(ConfigValues settings, ServerConfig config, UsersFileContents stored)

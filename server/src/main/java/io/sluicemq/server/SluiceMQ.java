@@ -51,6 +51,10 @@ public final class SluiceMQ implements AutoCloseable {
         return new SluiceMQ(BrokerRuntime.start(loaded));
     }
 
+    SharedSettings settings() {
+        return runtime.settings();
+    }
+
     ConfigReloader reloader() {
         return runtime.reloader();
     }
@@ -131,9 +135,10 @@ public final class SluiceMQ implements AutoCloseable {
      * not affected.
      *
      * @throws IllegalArgumentException if the settings are invalid; nothing is changed
+     * @throws IllegalStateException on a cluster node
      */
     public void addressSettings(List<AddressOptions> rules) {
-        reloader().replaceAddressSettings(rules);
+        settings().replaceAddressSettings(rules);
     }
 
     /**

@@ -147,7 +147,7 @@ public final class StandaloneServer {
                 + config.ioThreads()
                 + ", heap " + (Runtime.getRuntime().maxMemory() >> 20) + " MiB, message memory "
                 + (config.limits().messageMemory() >> 20) + " MiB, virtual hosts "
-                + String.join(", ", config.virtualHosts()) + ", users "
+                + String.join(", ", broker.settings().effectiveConfig().virtualHosts()) + ", users "
                 + users.stream().limit(MAX_LOGGED_USERS).collect(Collectors.joining(", "))
                 + (users.size() > MAX_LOGGED_USERS ? " and " + (users.size() - MAX_LOGGED_USERS) + " more" : "");
     }

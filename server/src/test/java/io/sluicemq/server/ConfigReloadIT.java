@@ -63,24 +63,28 @@ class ConfigReloadIT {
         Path file = Files.writeString(dir.resolve("a.yaml"),
                 "address-settings: [{match: orders, max-size-messages: 10, address-full-policy: block}]\n");
         try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start()) {
-            broker.reloader().limitAddresses("orders", Map.of("max-size-messages", "40"));
-            broker.reloader().limitAddresses("bills", Map.of("max-size-bytes", "1MiB"));
-            broker.reloader().hostLimits().set("/", "max-queues", Optional.of(5L));
-            assertThat(broker.reloader().runtimeLimits()).isEqualTo(
+            broker.settings().limitAddresses("orders", Map.of("max-size-messages", "40"));
+            broker.settings().limitAddresses("bills", Map.of("max-size-bytes", "1MiB"));
+            broker.settings().limitVirtualHost("/", "max-queues", Optional.of(5L));
+            assertThat(broker.settings().stored().addressSettings()).isEqualTo(
                     Map.of("orders", Map.of("max-size-messages", "40"), "bills", Map.of("max-size-bytes", "1MiB")));
 
-            assertThat(broker.reload()).hasToString("Reloaded " + file + ": changed address-settings of orders"
-                    + " (reverted: max-size-messages=40, set at run time), address-settings of bills (reverted:"
-                    + " max-size-bytes=1MiB, set at run time), virtual-host-limits of / (reverted: max-queues=5, set at"
-                    + " run time)");
-            assertThat(broker.reloader().runtimeLimits()).isEmpty();
-            assertThat(broker.reloader().hostLimits().all().get("/")).isEmpty();
+            assertThat(broker.reload().applied()).as("an unchanged file reverts nothing").isEmpty();
+            Files.writeString(file, """
+                    address-settings: [{match: orders, max-size-messages: 11, address-full-policy: block}]
+                    virtual-host-limits: [{name: /, max-queues: 6}]
+                    """);
+            assertThat(broker.reload().applied()).containsExactly("address-settings", "virtual-host-limits",
+                    "address-settings of orders (reverted: max-size-messages=40, set at run time)",
+                    "virtual-host-limits of / (reverted: max-queues=5, set at run time)");
+            assertThat(broker.settings().stored().addressSettings()).containsOnlyKeys("bills");
+            assertThat(broker.settings().virtualHostLimits().get("/")).isEqualTo(Map.of("max-queues", 6L));
 
-            broker.reloader().limitAddresses("orders", Map.of("max-size-messages", "20"));
+            broker.settings().limitAddresses("orders", Map.of("max-size-messages", "20"));
             Files.writeString(file,
                     "address-settings: [{match: orders, max-size-messages: 20, address-full-policy: block}]\n");
             assertThat(broker.reload().applied()).as("an override that matches the file is not reverted")
-                    .containsExactly("address-settings");
+                    .containsExactly("address-settings", "virtual-host-limits");
 
             broker.addressSettings(List.of(AddressOptions.match("b").maxSizeBytes(5)));
             assertThat(broker.reload().applied())

@@ -51,21 +51,43 @@ public interface ServerAdmin {
     ReloadView reload(AdminCaller caller);
 
     /**
-     * Overrides limits for an address pattern until the next reload or restart. Its other settings are unchanged.
+     * Overrides limits for an address pattern, durably. Its other settings are unchanged.
      *
      * @param limits values by {@code address-settings} key
      * @throws IllegalArgumentException if a limit is invalid; nothing is changed
      */
     void setAddressLimits(AdminCaller caller, String match, Map<String, String> limits);
 
-    /** Returns the values passed to {@link #setAddressLimits} since the last reload, by pattern. */
+    /** Removes the overrides of an address pattern, and returns whether it had any. */
+    boolean clearAddressLimits(AdminCaller caller, String match);
+
+    VirtualHostMetadata virtualHostMetadata(String name);
+
+    /**
+     * Creates or updates a virtual host durably, and returns whether it is new. A stored user who creates one gets all
+     * permissions in it, as in RabbitMQ.
+     *
+     * @throws IllegalArgumentException if the name is invalid
+     * @throws IllegalStateException if there are too many virtual hosts, or the change cannot be stored
+     */
+    boolean putVirtualHost(AdminCaller caller, String name, VirtualHostMetadata metadata);
+
+    /**
+     * Closes a virtual host's connections and deletes it with its messages, limits and permissions. Returns whether it
+     * existed. A deletion that fails can be repeated.
+     *
+     * @throws IllegalStateException if the configuration lists it, or the change cannot be stored
+     */
+    boolean deleteVirtualHost(AdminCaller caller, String name);
+
+    /** Returns the values of {@link #setAddressLimits} that are in effect, by pattern. */
     Map<String, Map<String, String>> runtimeLimits();
 
     /** Returns each virtual host's effective limits, by {@code virtual-host-limits} key. */
     Map<String, Map<String, Long>> virtualHostLimits();
 
     /**
-     * Overrides a virtual host limit until the next reload or restart.
+     * Overrides a virtual host limit, durably.
      *
      * @param limit the configuration key
      * @param max empty to remove the limit

@@ -225,7 +225,7 @@ public final class AddressStateCollector {
 
     /** Samples the queue with the filter's name in each virtual host. */
     private CompletableFuture<List<AccountSample>> named(AddressFilter filter) {
-        return BatchedLoopQuery.concat(hosts.stream()
+        return BatchedLoopQuery.concat(List.copyOf(hosts).stream()
                 .map(host -> host.table().queue(filter.name()))
                 .filter(Objects::nonNull)
                 .map(proxy -> BatchedLoopQuery.query(

@@ -128,7 +128,7 @@ final class MetricsCollector {
         CompletableFuture<List<LoopSample>> loops = loops();
         CompletableFuture<List<QueueSample>> queues = sampler.sample(info, QueueSample::of);
         CompletableFuture<List<AccountSample>> others = BatchedLoopQuery.concat(
-                hosts.stream().map(this::sharedAccounts).toList());
+                List.copyOf(hosts).stream().map(this::sharedAccounts).toList());
         CompletableFuture<List<ReservedCredit>> reserved = BatchedLoopQuery.concat(List.of(contexts).stream()
                 .map(context -> BatchedLoopQuery.query(context.loop, sessions[context.loop.index()].credits()::accounts)
                         .thenCompose(accounts -> BatchedLoopQuery.query(

@@ -138,6 +138,10 @@ public final class DeadLetterPublisher {
         return byQueue.computeIfAbsent(queue, q -> new SourceQueueState());
     }
 
+    public boolean awaitsJournal() {
+        return !pendingWrites.isEmpty();
+    }
+
     public void onJournalCapacity() {
         if (pendingWrites.isEmpty()) {
             return;

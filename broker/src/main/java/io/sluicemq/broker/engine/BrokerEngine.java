@@ -8,6 +8,8 @@ import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkBroker;
 import io.sluicemq.api.link.LinkOperations;
+import io.sluicemq.base.ConcurrentCounter;
+import io.sluicemq.base.CopyOnWriteMap;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.Quota;
@@ -23,6 +25,7 @@ import io.sluicemq.broker.checkpoint.CheckpointCoordinator;
 import io.sluicemq.broker.checkpoint.CompactionHandler;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.config.VirtualHostQuotas;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -37,6 +40,7 @@ import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.vhost.MulticastAccountRecovery;
 import io.sluicemq.broker.vhost.VirtualHost;
+import io.sluicemq.broker.vhost.VirtualHostDeletion;
 import io.sluicemq.store.JournalState;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -46,6 +50,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiPredicate;
@@ -58,10 +63,17 @@ public final class BrokerEngine implements LinkBroker {
 
     private final LoopContext[] contexts;
     private final SessionRegistry[] sessions;
-    private final Map<String, VirtualHost> hosts = new LinkedHashMap<>();
+    private final CreditRegistry[] credits;
+    private final BrokerConfig config;
+    private final ConcurrentCounter queueIds = new ConcurrentCounter();
+    private final PerNameCounter queuesByUser = new PerNameCounter();
+
+    /** Changed only on the first loop, as is {@link #linkQueues}. */
+    private final Map<String, VirtualHost> hosts = new CopyOnWriteMap<>();
+
 
     private final Quota topologyMemory = new Quota();
-    private final Map<String, LinkQueueRegistry> linkQueues = new LinkedHashMap<>();
+    private final Map<VirtualHost, LinkQueueRegistry> linkQueues = new CopyOnWriteMap<>();
     private final String brokerId;
     private final Quota connectionMemory = new Quota();
     private CheckpointCoordinator checkpoints;
@@ -82,7 +94,8 @@ public final class BrokerEngine implements LinkBroker {
         this.brokerId = brokerId(store == null ? UUID.randomUUID() : store.journal().id());
         this.contexts = new LoopContext[loops.size()];
         this.sessions = new SessionRegistry[loops.size()];
-        CreditRegistry[] credits = new CreditRegistry[loops.size()];
+        this.config = config;
+        this.credits = new CreditRegistry[loops.size()];
         for (int i = 0; i < contexts.length; i++) {
             if (loops.get(i).index() != i) {
                 throw new IllegalArgumentException(
@@ -92,20 +105,77 @@ public final class BrokerEngine implements LinkBroker {
             credits[i] = new CreditRegistry();
             sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions, connectionMemory);
         }
-        long firstQueueId = 1 + (store == null ? 0 : store.recovery().highestQueueId());
-        PerNameCounter queuesByUser = new PerNameCounter();
-        int home = 0;
+        queueIds.add(1 + (store == null ? 0 : store.recovery().highestQueueId()));
         for (String name : config.virtualHosts()) {
-            hosts.put(name, new VirtualHost(
-                    brokerId,
-                    name, contexts[home % contexts.length], contexts, credits, config, firstQueueId + home,
-                    config.virtualHosts().size(), queuesByUser, topologyMemory));
-            linkQueues.put(name, new LinkQueueRegistry(hosts.get(name)));
-            home++;
+            VirtualHost host = newHost(name, config);
+            loops.forEach(loop -> host.effects(loop.index()).open());
+            register(host);
         }
         if (store != null) {
             recover(store, new MulticastAccountRecovery(store.journal(), config), stateListener);
         }
+    }
+
+    private VirtualHost newHost(String name, BrokerConfig settings) {
+        LoopContext home = contexts[hosts.size() % contexts.length];
+        return new VirtualHost(brokerId, name, home, contexts, credits, settings, queueIds, queuesByUser, topologyMemory);
+    }
+
+    private void register(VirtualHost host) {
+        linkQueues.put(host, new LinkQueueRegistry(host));
+        hosts.put(host.name(), host);
+    }
+
+    /** A live view of the virtual hosts' names. Thread-safe. */
+    public Set<String> virtualHosts() {
+        return hosts.keySet();
+    }
+
+    /**
+     * Adds an empty virtual host unless it exists. The caller must have stored its name durably, because recovery
+     * needs it. May be called from any thread.
+     *
+     * @param limits size limits by virtual host name
+     */
+    public CompletableFuture<Void> addVirtualHost(
+            String name, AddressSettings settings, Map<String, AddressLimits> limits) {
+        return onLoop(homeLoop(), () -> {
+            if (!hosts.containsKey(name)) {
+                VirtualHost host = newHost(name, config.withAddressSettings(settings).withVirtualHostLimits(limits));
+                for (LoopContext context : contexts) {
+                    context.loop.execute(host.effects(context.loop.index())::open);
+                }
+                register(host);
+            }
+        });
+    }
+
+    /** Closes a virtual host's connections and durably deletes its contents. May be called from any thread. */
+    public CompletableFuture<Void> deleteVirtualHost(String name) {
+        VirtualHost host = hosts.get(name);
+        if (host == null) {
+            return CompletableFuture.completedFuture(null);
+        }
+        return VirtualHostDeletion.run(host, List.of(contexts), this::accessChanged)
+                .thenCompose(_ -> onLoop(homeLoop(), () -> {
+                    hosts.remove(name, host);
+                    linkQueues.remove(host);
+                }));
+    }
+
+    /** Completes with whether a size limit can take effect: the host must have had one before, or have no queues. */
+    public CompletableFuture<Boolean> enableSizeLimits(String virtualHost) {
+        VirtualHost host = hosts.get(virtualHost);
+        return host == null
+                ? CompletableFuture.completedFuture(true)
+                : BatchedLoopQuery.query(host.home().loop, host::ensureAccount);
+    }
+
+    private static CompletableFuture<Void> onLoop(Loop loop, Runnable task) {
+        return BatchedLoopQuery.query(loop, () -> {
+            task.run();
+            return null;
+        });
     }
 
     private void recover(
@@ -179,7 +249,7 @@ public final class BrokerEngine implements LinkBroker {
     public void connect(SessionSpec spec, Loop loop, Callback<BrokerSession> callback) {
         loop.assertCurrent();
         VirtualHost host = hosts.get(spec.virtualHost());
-        if (host == null) {
+        if (host == null || host.isDeleted()) {
             callback.onFailure(
                     new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, spec.virtualHost(), spec.virtualHost()));
             return;
@@ -205,7 +275,9 @@ public final class BrokerEngine implements LinkBroker {
 
     @Override
     public LinkOperations links(BrokerSession session) {
-        return ((ServerSession) session).links(linkQueues.get(session.virtualHost()));
+        ServerSession server = (ServerSession) session;
+        LinkQueueRegistry queues = linkQueues.get(server.host()); // a closing session may outlive its deleted host
+        return server.links(queues != null ? queues : new LinkQueueRegistry(server.host()));
     }
 
     @Override
@@ -220,8 +292,8 @@ public final class BrokerEngine implements LinkBroker {
 
     @Override
     public void retireLinkQueues(Loop loop, BiPredicate<String, TopologyOperations.QueueSpec> obsolete) {
-        hosts.forEach((name, host) -> host.change(loop,
-                topology -> linkQueues.get(name).retire(queue -> obsolete.test(name, queue))));
+        linkQueues.forEach((host, queues) ->
+                host.change(loop, topology -> queues.retire(queue -> obsolete.test(host.name(), queue))));
     }
 
     /** Returns the admin interface of this broker. */

@@ -39,6 +39,10 @@ public final class JournalBackpressure {
         capacityListeners.add(listener);
     }
 
+    public void removeCapacityListener(Runnable listener) {
+        capacityListeners.remove(listener);
+    }
+
     public boolean isParking() {
         return !parked.isEmpty();
     }

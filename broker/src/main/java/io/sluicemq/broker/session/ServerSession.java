@@ -248,6 +248,10 @@ public final class ServerSession
         if (closed) {
             return null;
         }
+        if (host.isDeleted()) {
+            requestClose("vhost '" + host.name() + "' was deleted");
+            return null;
+        }
         if (!authorizer.mayUseVirtualHost()) {
             spec.listener().onCloseRequested(
                     "access to vhost '" + host.name() + "' refused for user '" + spec.user().name() + "'");

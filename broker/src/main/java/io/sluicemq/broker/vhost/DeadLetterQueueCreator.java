@@ -42,7 +42,7 @@ final class DeadLetterQueueCreator implements QueueOwner {
     }
 
     private void create(String name) {
-        if (name == null || host.table().queue(name) != null) {
+        if (name == null || host.isDeleted() || host.table().queue(name) != null) {
             return;
         }
         QueueSpec spec = new QueueSpec(name, true, false, false, ARGUMENTS);

@@ -76,6 +76,10 @@ public final class StreamMarkRegistry {
             Receiver receiver,
             CrossLoopCallback<SnapshotRef<LinkRecord.Mark>> response) {
         LoopContext home = host.home();
+        if (host.isDeleted()) {
+            response.failed(home.loop, host.notFound());
+            return;
+        }
         if (!streams.containsKey(name)) {
             if (bytesByUser.getOrDefault(user, 0L) + sizeBytes(name) > MAX_BYTES_PER_USER) {
                 home.metrics.limitExceeded(
@@ -115,7 +119,7 @@ public final class StreamMarkRegistry {
     /** Call only while no receiver can raise the mark. */
     private void setOwner(StreamState stream, String user) {
         LinkRecord.Mark old = stream.mark.get();
-        if (!old.user().equals(user)) {
+        if (!old.user().equals(user) && !host.isDeleted()) {
             releaseQuota(old);
             bytesByUser.merge(user, sizeBytes(old.stream()), Long::sum);
             var owned = new LinkRecord.Mark(old.streamId(), old.highWaterMark(), old.host(), old.stream(), user);
@@ -142,6 +146,13 @@ public final class StreamMarkRegistry {
             host.topology().budget.release(sizeBytes(name));
             releaseQuota(mark);
             append(new LinkRecord.MarkForgotten(mark.streamId()));
+        }
+    }
+
+    /** Removes a stream of a deleted virtual host, even if its receiver has not closed yet. */
+    void forget(String name) {
+        if (streams.containsKey(name)) {
+            close(name, streams.get(name).receiver, true);
         }
     }
 

@@ -73,6 +73,10 @@ public final class TopologyWriter {
 
     /** Charges a new definition to topology memory, or fails the response and returns false. */
     private boolean charge(QueueOwner session, long bytes, String name, CrossLoopCallback<?> response) {
+        if (host.isDeleted()) {
+            response.failed(home.loop, host.notFound());
+            return false;
+        }
         if (budget.tryAcquire(session, bytes)) {
             return true;
         }
@@ -173,9 +177,14 @@ public final class TopologyWriter {
 
     private void removeReplacedBy(Binding added) {
         for (Binding each : BindingFactory.replacedBy(added, published.get())) {
-            if (published.get().unbind(each) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
-                publish(applied, null);
-            }
+            publishRemoval(published.get().unbind(each));
+        }
+    }
+
+    /** Journals and publishes the removal of a binding or an exchange, if it changes the table. */
+    void publishRemoval(RoutingTableUpdateResult<QueueProxy> outcome) {
+        if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            publish(applied, null);
         }
     }
 

@@ -67,9 +67,9 @@ public final class VirtualHost implements RoutingView {
     /** Topology changes waiting for journal capacity, in order. */
     private final ArrayDeque<Runnable> postponed = new ArrayDeque<>(0);
     private boolean journalFull;
-    private final int queueIdStep;
-    private long nextQueueId;
-    private final CapacityAccount account;
+    private final ConcurrentCounter queueIds;
+    private final SnapshotRef<Boolean> deleted = new SnapshotRef<>(false);
+    private final SnapshotRef<CapacityAccount> account;
 
     private final SnapshotRef<AddressSettings> settings;
     private final SlowConsumerSettingsUpdater slowConsumerSettings;
@@ -83,14 +83,14 @@ public final class VirtualHost implements RoutingView {
     private final DeadLetterQueueCreator deadLetterQueues = new DeadLetterQueueCreator(this);
 
     /**
-     * @param queueIdStep the distance between this host's queue ids, which keeps them unique across hosts
+     * @param queueIds the next queue ID, shared by all virtual hosts
      * @param queuesByUser queue counts by user name, shared by all virtual hosts
      * @param topologyMemory the bytes of all virtual hosts' definitions
      */
     public VirtualHost(
             String brokerId,
             String name, LoopContext home, LoopContext[] contexts, CreditRegistry[] credits, BrokerConfig config,
-            long firstQueueId, int queueIdStep, PerNameCounter queuesByUser, Quota topologyMemory) {
+            ConcurrentCounter queueIds, PerNameCounter queuesByUser, Quota topologyMemory) {
         this.topologyMemory = topologyMemory;
         this.queuesByUser = queuesByUser;
         this.name = name;
@@ -98,8 +98,7 @@ public final class VirtualHost implements RoutingView {
         this.replyRoutes = new ReplyRoutes(this);
         this.home = home;
         this.config = config;
-        this.nextQueueId = firstQueueId;
-        this.queueIdStep = queueIdStep;
+        this.queueIds = queueIds;
         this.contexts = contexts;
         this.credits = credits;
         this.effects = new VirtualHostQueueServices[contexts.length];
@@ -107,15 +106,13 @@ public final class VirtualHost implements RoutingView {
             effects[i] = new VirtualHostQueueServices(this, contexts[i]);
         }
         AddressLimits ownLimits = config.virtualHostLimits().get(name);
-        this.account = ownLimits == null
-                ? null
-                : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, name, null, home.loop, ownLimits);
+        this.account = new SnapshotRef<>(
+                ownLimits == null ? null : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, name, null, home.loop, ownLimits));
         this.settings = new SnapshotRef<>(config.addressSettings());
         this.topicAccounts = new TopicAccountRegistry(config.addressSettings(),
                 (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, topic, null, home.loop, limits));
         this.queueLimits = new InheritedQueueLimits(config.addressSettings(), table.get());
         this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop, config.addressSettings(), table.get());
-        home.journalBackpressure.addCapacityListener(this::onJournalCapacity);
         this.topology = new TopologyWriter(this, home, contexts, table, this::newName,
                 new TopologyBudget(topologyMemory));
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
@@ -128,6 +125,20 @@ public final class VirtualHost implements RoutingView {
 
     public LoopContext home() {
         return home;
+    }
+
+    /** Whether deletion has begun, after which the host accepts no sessions or definitions. */
+    public boolean isDeleted() {
+        return deleted.get();
+    }
+
+    void markDeleted() {
+        deleted.publish(true);
+        resumeChanges(); // they now fail without waiting for the journal
+    }
+
+    BrokerError notFound() {
+        return new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, name, name);
     }
 
     public ResourceQuotas usage() {
@@ -177,11 +188,20 @@ public final class VirtualHost implements RoutingView {
 
     /** The parent of all queue accounts, or null if the host is unlimited. */
     public CapacityAccount account() {
-        return account;
+        return account.get();
+    }
+
+    /** Creates the account unless queues exist without it, and returns whether it exists. Call on the home loop. */
+    public boolean ensureAccount() {
+        if (account() == null && table.get().queues().isEmpty()) {
+            account.publish(
+                    newAccount(CapacityAccount.Kind.VIRTUAL_HOST, name, null, home.loop, AddressLimits.UNLIMITED));
+        }
+        return account() != null;
     }
 
     CapacityAccount newAccount(QueueSpec queue, Loop loop) {
-        return newAccount(CapacityAccount.Kind.QUEUE, queue.name(), account, loop, settings.get().limitsOf(queue));
+        return newAccount(CapacityAccount.Kind.QUEUE, queue.name(), account(), loop, settings.get().limitsOf(queue));
     }
 
     private CapacityAccount newAccount(CapacityAccount.Kind kind, String address, CapacityAccount parent, Loop loop,
@@ -405,14 +425,12 @@ public final class VirtualHost implements RoutingView {
 
     /** Returns a queue id that has never been used. Call on the topology's loop. */
     long newQueueId() {
-        long id = nextQueueId;
-        nextQueueId += queueIdStep;
-        return id;
+        return queueIds.getAndIncrement();
     }
 
     /** An upper bound of the queue ids used. Call on the topology's loop. */
     public long highestQueueId() {
-        return nextQueueId;
+        return queueIds.sum();
     }
 
     Function<String, MessageFormat> formats() {
@@ -462,7 +480,8 @@ public final class VirtualHost implements RoutingView {
         journalFull = true;
     }
 
-    private void onJournalCapacity() {
+    /** Retries the postponed changes. Call on the topology's loop. */
+    void resumeChanges() {
         journalFull = false;
         while (!postponed.isEmpty() && !journalFull) {
             postponed.pollFirst().run();

@@ -50,18 +50,35 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
     private final LogRateLimiter skipLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private final DeadLetterPublisher deadLetters;
     private final List<Runnable> awaitingJournal = new ArrayList<>(0);
+    private final Runnable capacityListener = this::onJournalCapacity;
 
     VirtualHostQueueServices(VirtualHost host, LoopContext context) {
         this.host = host;
         this.context = context;
         this.deadLetters = new DeadLetterPublisher(host, context, host::addRouteWatchers);
-        context.journalBackpressure.addCapacityListener(this::onJournalCapacity);
+    }
+
+    /** Registers with the loop. Call on that loop or on the start-up thread, before the host is used. */
+    public void open() {
+        context.journalBackpressure.addCapacityListener(capacityListener);
+    }
+
+    /** Unregisters a deleted host once none of its work waits for the journal. */
+    void close() {
+        if (awaitingJournal.isEmpty() && !deadLetters.awaitsJournal()) {
+            context.journalBackpressure.removeCapacityListener(capacityListener);
+        } else {
+            awaitingJournal.add(this::close);
+        }
     }
 
     private void onJournalCapacity() {
         deadLetters.onJournalCapacity();
         awaitingJournal.forEach(context.loop::execute);
         awaitingJournal.clear();
+        if (context == host.home()) {
+            host.resumeChanges();
+        }
     }
 
     void retryDeadLetters() {

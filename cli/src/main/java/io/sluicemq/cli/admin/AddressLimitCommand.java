@@ -19,10 +19,11 @@ import tools.jackson.databind.node.ObjectNode;
         name = "limit",
         mixinStandardHelpOptions = true,
         sortOptions = false,
-        description = "Override address limits until the next reload or restart.",
+        description = "Override address limits at run time.",
         footer = {
             "",
             "Accepts the keys and values of address-settings. Other limits are unchanged.",
+            "The values survive restarts; 'sluicemq delete limit' removes them.",
             "",
             "  sluicemq limit orders max-size-bytes=20MiB address-full-policy=block",
             "  sluicemq limit 'orders.#' max-size-messages=100000"

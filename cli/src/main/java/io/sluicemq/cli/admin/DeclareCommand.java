@@ -21,7 +21,7 @@ import tools.jackson.databind.node.ObjectNode;
 @Command(
         name = "declare",
         mixinStandardHelpOptions = true,
-        description = "Create a queue, an exchange or a binding.",
+        description = "Create a queue, exchange, binding or virtual host.",
         synopsisSubcommandLabel = "COMMAND",
         footer = {
             "",
@@ -41,7 +41,7 @@ public final class DeclareCommand implements Runnable {
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "missing command: queue, exchange or binding");
+        throw new ParameterException(spec.commandLine(), "missing command: queue, exchange, binding or vhost");
     }
 
     @Command(name = "queue", mixinStandardHelpOptions = true, sortOptions = false,
@@ -123,6 +123,18 @@ public final class DeclareCommand implements Runnable {
             body.set("arguments", ArgumentValueParser.object(arguments));
             api.post(BindingApiPath.path(api, source, destination, toExchange), body);
             return report("binding from " + source + " to " + destination + " declared");
+        });
+    }
+
+    @Command(name = "vhost", mixinStandardHelpOptions = true, sortOptions = false,
+            description = "Create a virtual host.",
+            footer = {"", "  sluicemq declare vhost shop"})
+    int vhost(
+            @Parameters(paramLabel = "NAME", description = "Virtual host name.") String name,
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.run(api -> {
+            boolean created = api.create(HttpApiClient.path("vhosts", name), JsonYamlCodec.object());
+            return report("vhost " + name + (created ? " created" : " already exists"));
         });
     }
 

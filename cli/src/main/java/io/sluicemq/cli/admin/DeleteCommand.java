@@ -20,7 +20,7 @@ import tools.jackson.databind.JsonNode;
 @Command(
         name = "delete",
         mixinStandardHelpOptions = true,
-        description = "Delete a queue, an exchange or a binding.",
+        description = "Delete a queue, exchange, binding, virtual host or limit.",
         synopsisSubcommandLabel = "COMMAND",
         footer = {
             "",
@@ -37,7 +37,7 @@ public final class DeleteCommand implements Runnable {
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "missing command: queue, exchange or binding");
+        throw new ParameterException(spec.commandLine(), "missing command: queue, exchange, binding, vhost or limit");
     }
 
     @Command(name = "queue", mixinStandardHelpOptions = true, sortOptions = false,
@@ -105,6 +105,30 @@ public final class DeleteCommand implements Runnable {
             String id = found.getFirst().path("properties_key").asString();
             api.delete(path + HttpApiClient.path(id).substring("/api".length()), Map.of(), Map.of());
             return report("binding from " + source + " to " + destination + " deleted");
+        });
+    }
+
+    @Command(name = "vhost", mixinStandardHelpOptions = true, sortOptions = false,
+            description = "Delete a virtual host, its messages and its permissions.",
+            footer = {"", "  sluicemq delete vhost shop"})
+    int vhost(
+            @Parameters(paramLabel = "NAME", description = "Virtual host name.") String name,
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.run(api -> {
+            api.delete(HttpApiClient.path("vhosts", name), Map.of(), Map.of());
+            return report("vhost " + name + " deleted");
+        });
+    }
+
+    @Command(name = "limit", mixinStandardHelpOptions = true, sortOptions = false,
+            description = "Remove the run-time settings of an address pattern.",
+            footer = {"", "  sluicemq delete limit 'orders.#'"})
+    int limit(
+            @Parameters(paramLabel = "PATTERN", description = "Address name or pattern.") String name,
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.run(api -> {
+            api.delete(HttpApiClient.path("address-settings", name), Map.of(), Map.of());
+            return report("limits removed for " + name);
         });
     }
 

@@ -1,6 +1,7 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.users.UserChangeException;
 import java.util.function.Supplier;
 
 /** Aborts an API request with an HTTP error status and reason. */
@@ -48,7 +49,7 @@ public final class ApiException extends RuntimeException {
             return operation.get();
         } catch (IllegalArgumentException e) {
             throw badRequest(e.getMessage());
-        } catch (IllegalStateException e) {
+        } catch (IllegalStateException | UserChangeException e) {
             throw new ApiException(409, "conflict", e.getMessage());
         }
     }

@@ -6,6 +6,7 @@ import io.sluicemq.api.admin.BrokerOverview;
 import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.admin.VirtualHostView;
 import io.sluicemq.api.users.AdminRole;
 import java.util.HashSet;
@@ -14,6 +15,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -36,9 +39,13 @@ final class BrokerHttpRoutes {
                 HttpRoute.get("/api/nodes", AdminRole.MONITOR, "All nodes (only this broker)", this::nodes),
                 HttpRoute.get("/api/nodes/{name}", AdminRole.MONITOR, "This broker", this::node),
                 HttpRoute.get("/api/whoami", AdminRole.MONITOR, "The authenticated user", this::whoami),
-                HttpRoute.get("/api/vhosts", AdminRole.MONITOR, "All virtual hosts that the user may use",
+                HttpRoute.get("/api/vhosts", AdminRole.MONITOR, "The virtual hosts that the user may use or administer",
                         this::virtualHosts),
                 HttpRoute.get("/api/vhosts/{vhost}", AdminRole.MONITOR, "A virtual host", this::virtualHost),
+                HttpRoute.put("/api/vhosts/{vhost}", AdminRole.ADMINISTRATOR, "Creates or updates a virtual host",
+                        "optional `description` and `tags`", this::putVirtualHost),
+                HttpRoute.delete("/api/vhosts/{vhost}", AdminRole.ADMINISTRATOR,
+                        "Deletes a virtual host with its messages and permissions", this::deleteVirtualHost),
                 HttpRoute.get("/api/definitions", AdminRole.ADMINISTRATOR,
                         "Exports virtual hosts and durable exchanges, queues and bindings", this::definitions),
                 HttpRoute.get("/api/definitions/{vhost}", AdminRole.ADMINISTRATOR,
@@ -134,19 +141,49 @@ final class BrokerHttpRoutes {
 
     private ApiResponse virtualHosts(ApiRequest call) {
         List<CompletableFuture<Optional<VirtualHostView>>> views =
-                call.visible(broker.virtualHosts()).stream().map(broker::virtualHost).toList();
+                (isAdministrator(call) ? broker.virtualHosts() : call.visible(broker.virtualHosts()))
+                        .stream().map(broker::virtualHost).toList();
         ArrayNode all = ApiJson.array();
         views.forEach(view -> call.await(view).ifPresent(found -> all.add(json(found))));
         return ApiResponse.of(all);
     }
 
     private ApiResponse virtualHost(ApiRequest call) {
-        String name = call.virtualHost();
+        String name = isAdministrator(call) ? call.path("vhost") : call.virtualHost();
         return ApiResponse.of(json(call.await(broker.virtualHost(name))
                 .orElseThrow(() -> ApiException.notFound("no vhost '" + name + "'"))));
     }
 
-    private static ObjectNode json(VirtualHostView view) {
+    private static boolean isAdministrator(ApiRequest call) {
+        return call.login().hasRole(AdminRole.ADMINISTRATOR);
+    }
+
+    private ApiResponse putVirtualHost(ApiRequest call) {
+        for (String unsupported : List.of("tracing", "protected_from_deletion")) {
+            if (call.flag(unsupported, false)) {
+                throw ApiException.badRequest(unsupported + " is not supported");
+            }
+        }
+        String name = call.path("vhost");
+        VirtualHostMetadata before = server.virtualHostMetadata(name);
+        JsonNode array = call.json().path("tags");
+        Stream<String> tags = array.isArray() && array.valueStream().allMatch(JsonNode::isString)
+                ? array.valueStream().map(JsonNode::asString)
+                : Stream.of(call.text("tags", String.join(",", before.tags())).split(",", -1));
+        VirtualHostMetadata metadata = new VirtualHostMetadata(
+                call.text("description", before.description()),
+                tags.map(String::strip).filter(tag -> !tag.isEmpty()).toList());
+        return ApiResponse.of(ApiException.call(() -> server.putVirtualHost(call.actor(), name, metadata)) ? 201 : 204);
+    }
+
+    private ApiResponse deleteVirtualHost(ApiRequest call) {
+        if (!ApiException.call(() -> server.deleteVirtualHost(call.actor(), call.path("vhost")))) {
+            throw ApiException.notFound("no vhost '" + call.path("vhost") + "'");
+        }
+        return ApiResponse.of(204);
+    }
+
+    private ObjectNode json(VirtualHostView view) {
         ObjectNode json = ApiJson.object()
                 .put("name", view.name())
                 .put("queues", view.queues())
@@ -159,6 +196,8 @@ final class BrokerHttpRoutes {
                 .put("used_messages", view.usedMessages());
         json.set("message_stats", CommonJsonFields.stats(view.rates()));
         json.set("limits", CommonJsonFields.limits(view.limits()));
+        ObjectNode metadata = (ObjectNode) ApiJson.tree(server.virtualHostMetadata(view.name()));
+        json.setAll(metadata).put("tracing", false).set("metadata", metadata);
         return json;
     }
 

@@ -72,10 +72,12 @@ final class FlowControlHttpRoutes {
                 HttpRoute.get("/api/settings", AdminRole.ADMINISTRATOR, "The effective configuration, without secrets",
                         this::settings),
                 HttpRoute.get("/api/address-settings", AdminRole.MONITOR,
-                        "Address limits overridden since the last reload", this::runtimeOverrides),
+                        "Address limits overridden at run time", this::runtimeOverrides),
                 HttpRoute.put("/api/address-settings/{match}", AdminRole.ADMINISTRATOR,
-                        "Overrides the limits of matching addresses until the next reload",
+                        "Overrides the limits of matching addresses",
                         "names and values as in the configuration's `address-settings`", this::limit),
+                HttpRoute.delete("/api/address-settings/{match}", AdminRole.ADMINISTRATOR,
+                        "Removes the overrides of an address pattern", this::clearLimits),
                 HttpRoute.post("/api/reload", AdminRole.ADMINISTRATOR, "Reloads the configuration", "empty",
                         this::reload));
     }
@@ -230,6 +232,13 @@ final class FlowControlHttpRoutes {
         broker.recordEvent(
                 BrokerEvent.Kind.RELOADED, "", call.path("match"),
                 call.actor() + " set address limits: " + limits);
+        return ApiResponse.of(204);
+    }
+
+    private ApiResponse clearLimits(ApiRequest call) {
+        if (!ApiException.call(() -> server.clearAddressLimits(call.actor(), call.path("match")))) {
+            throw ApiException.notFound("no run-time settings for '" + call.path("match") + "'");
+        }
         return ApiResponse.of(204);
     }
 

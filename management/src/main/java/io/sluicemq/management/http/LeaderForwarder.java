@@ -63,9 +63,13 @@ public final class LeaderForwarder {
         return call(HTTP, out -> ForwardedHttpCodec.writeRequest(new DataOutputStream(out), request));
     }
 
-    private ObjectNode forwardCommand(ObjectNode request) {
+    /** Runs an admin socket command on the leader. Blocks. */
+    public ObjectNode forwardCommand(ObjectNode request) {
         ApiResponse response = call(COMMAND, out -> out.write(ApiJson.bytes(request)));
         ObjectNode json = ApiJson.read(response.body());
+        if (response.status() == 503) {
+            throw new ClusterUnavailableException(json.path("reason").asString(), null);
+        }
         if (response.status() != 200) {
             throw new IllegalStateException(json.path("reason").asString());
         }
@@ -103,7 +107,8 @@ public final class LeaderForwarder {
                     .thenCompose(local.commands()::handle)
                     .join());
         } catch (CompletionException e) {
-            return ApiResponse.error(400, "failed", Objects.requireNonNullElse(e.getCause().getMessage(), e.getMessage()));
+            int status = e.getCause() instanceof ClusterUnavailableException ? 503 : 400;
+            return ApiResponse.error(status, "failed", Objects.requireNonNullElse(e.getCause().getMessage(), e.getMessage()));
         }
     }
 }

@@ -48,9 +48,9 @@ final class LimitHttpRoutes {
                 HttpRoute.get("/api/vhost-limits", AdminRole.MONITOR, "All vhost limits", this::ofHosts),
                 HttpRoute.get("/api/vhost-limits/{vhost}", AdminRole.MONITOR, "The limits of a vhost", this::ofHost),
                 HttpRoute.put(VHOST_LIMIT_PATH, AdminRole.ADMINISTRATOR,
-                        "Sets a limit of a vhost until the next reload", BODY, this::limitHost),
+                        "Sets a limit of a vhost", BODY, this::limitHost),
                 HttpRoute.delete(VHOST_LIMIT_PATH, AdminRole.ADMINISTRATOR,
-                        "Removes a limit of a vhost until the next reload",
+                        "Removes a limit of a vhost",
                         call -> change(call, Optional.empty())));
     }
 
@@ -130,7 +130,7 @@ final class LimitHttpRoutes {
     private ApiResponse ofHosts(ApiRequest call) {
         ArrayNode all = ApiJson.array();
         Map<String, Map<String, Long>> limits = server.virtualHostLimits();
-        call.visible(broker.virtualHosts()).stream().filter(name -> !limits.get(name).isEmpty())
+        call.visible(broker.virtualHosts()).stream().filter(name -> !limits.getOrDefault(name, Map.of()).isEmpty())
                 .forEach(name -> all.add(json("vhost", name, limits.get(name))));
         return ApiResponse.of(all);
     }
@@ -145,7 +145,7 @@ final class LimitHttpRoutes {
 
     private ApiResponse ofHost(ApiRequest call) {
         String name = host(call);
-        Map<String, Long> limits = server.virtualHostLimits().get(name);
+        Map<String, Long> limits = server.virtualHostLimits().getOrDefault(name, Map.of());
         ArrayNode all = ApiJson.array();
         if (!limits.isEmpty()) {
             all.add(json("vhost", name, limits));

@@ -80,6 +80,13 @@ public record ServerConfig(
         return config;
     }
 
+    /** Returns a copy with the settings that can change at run time or that a cluster replicates. */
+    public ServerConfig withShared(List<String> hosts, List<UserConfig> configuredUsers, LimitsConfig sharedLimits,
+            AddressSettings addresses, Map<String, AddressLimits> sizes, Map<String, VirtualHostQuotas> quotas) {
+        return new ServerConfig(data, ioThreads, maxReadDelay, anonymousLogin, listeners, hosts, configuredUsers,
+                usersFile, usersFileRequired, sharedLimits, storage, amqp10, http, addresses, sizes, quotas);
+    }
+
     private static ServerConfig assemble(ConfigValues settings, List<ConfigProblem> problems) {
         List<String> virtualHosts = virtualHosts(settings, problems);
         LimitsConfig limits = LimitsConfig.of(settings.section(LimitConfigKeys.LIMITS));

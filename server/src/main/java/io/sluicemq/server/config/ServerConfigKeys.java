@@ -77,7 +77,7 @@ public final class ServerConfigKeys {
 
     /** The entries that a reload applies; all others require a restart. */
     public static final List<ConfigEntry> RELOADABLE =
-            List.of(AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS,
+            List.of(VIRTUAL_HOSTS, AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS,
                     VhostConfigKeys.VIRTUAL_HOST_LIMITS, UserConfigKeys.USERS, UserConfigKeys.USERS_FILE,
                     LinkConfigKeys.BRIDGES, LinkConfigKeys.FEDERATIONS);
 

@@ -4,6 +4,7 @@ import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.VirtualHostPermissions;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimits;
+import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.security.User;
 import java.util.HashMap;
@@ -16,14 +17,24 @@ import java.util.Set;
  *
  * @param virtualHosts accessible virtual hosts; null for all, or for those named in {@code permissions}
  * @param permissions grants by virtual host, with no access elsewhere; null for unrestricted access
+ * @param hash replaces the password on a cluster node whose own configuration does not have it; otherwise null
  */
 public record UserConfig(
         String name, String password, Set<String> virtualHosts, boolean loopbackOnly, Optional<AdminRole> role,
-        Map<String, PermissionGrant> permissions, UserLimits limits, boolean link) {
+        Map<String, PermissionGrant> permissions, UserLimits limits, boolean link, HashedPassword hash) {
+    public UserConfig(String name, String password, Set<String> virtualHosts, boolean loopbackOnly,
+            Optional<AdminRole> role, Map<String, PermissionGrant> permissions, UserLimits limits, boolean link) {
+        this(name, password, virtualHosts, loopbackOnly, role, permissions, limits, link, null);
+    }
+
 
     /** Creates a user with all permissions. */
     public UserConfig(String name, String password, Set<String> virtualHosts, boolean loopbackOnly) {
         this(name, password, virtualHosts, loopbackOnly, Optional.empty(), null, UserLimits.NONE, false);
+    }
+
+    UserConfig withPassword(String text, HashedPassword hashed) {
+        return new UserConfig(name, text, virtualHosts, loopbackOnly, role, permissions, limits, link, hashed);
     }
 
     public UserAccess access() {
@@ -39,8 +50,11 @@ public record UserConfig(
 
     /** Hashes the password, which takes a few milliseconds. */
     public User toUser() {
-        return new User(name, password, role, loopbackOnly, access().withLink(link).withMonitor(role.isPresent()))
-                .withLimits(limits);
+        UserAccess access = access().withLink(link).withMonitor(role.isPresent());
+        User user = hash == null
+                ? new User(name, password, role, loopbackOnly, access)
+                : User.stored(name, hash, role, loopbackOnly, access);
+        return user.withLimits(limits);
     }
 
     /** Omits the password. */

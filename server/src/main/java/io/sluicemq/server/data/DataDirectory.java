@@ -34,6 +34,7 @@ import java.util.stream.Stream;
  * quarantine/       segments in which the broker found corruption
  * repair-N/         the report and the original files of a journal repair
  * admin.sock        the admin socket, while a broker runs
+ * settings.json     virtual hosts, address settings and limits that were set at run time
  * users.yaml        users and password hashes; users.yaml.lock guards updates
  * sluicemq.lock     the owner's process id in decimal; the locked byte is at offset 2^62
  * </pre>

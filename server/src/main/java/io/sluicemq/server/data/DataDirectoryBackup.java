@@ -1,6 +1,7 @@
 package io.sluicemq.server.data;
 
 import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.config.StoredSettings;
 import io.sluicemq.server.config.UserConfigKeys;
 import io.sluicemq.server.users.UsersFile;
 import io.sluicemq.store.JournalBackup;
@@ -11,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
@@ -88,7 +90,9 @@ public final class DataDirectoryBackup {
             // The source may rely on the permissions of a parent directory to keep its messages private.
             Files.setPosixFilePermissions(journal, PosixFilePermissions.fromString("rwx------"));
         }
+        Optional<StoredSettings> settings = readSettings();
         JournalBackup.copy(data.resolve(DataDirectory.JOURNAL_DIRECTORY), journal, this::onProgress);
+        copySettings(settings);
         boolean hasUsers = copyUsers(usersFile == null ? data.resolve(UserConfigKeys.DEFAULT_USERS_FILE) : usersFile);
         err.println("Verifying the copy");
         err.flush();
@@ -103,6 +107,24 @@ public final class DataDirectoryBackup {
         out.println("Backed up " + data + " to " + target + " and verified the copy"
                 + (hasUsers ? ", including users." : "; the data directory has no users file."));
         return true;
+    }
+
+    private Optional<StoredSettings> readSettings() throws IOException {
+        Path file = data.resolve(StoredSettings.FILE);
+        try {
+            return Files.notExists(file) ? Optional.empty() : Optional.of(StoredSettings.parse(Files.readString(file)));
+        } catch (IllegalArgumentException e) {
+            throw new IOException(file + ": " + e.getMessage(), e);
+        }
+    }
+
+    /** The journal's copy may contain a virtual host that was created or deleted meanwhile, so both are kept. */
+    private void copySettings(Optional<StoredSettings> before) throws IOException {
+        Optional<StoredSettings> after = readSettings();
+        if (after.isPresent()) {
+            before.ifPresent(old -> old.virtualHosts().forEach(after.get().virtualHosts()::putIfAbsent));
+            UsersFile.replace(target.resolve(StoredSettings.FILE).toAbsolutePath(), after.get().text());
+        }
     }
 
     /** The broker replaces the file atomically, so the copy is one complete version. */

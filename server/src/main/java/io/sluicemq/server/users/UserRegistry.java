@@ -1,6 +1,7 @@
 package io.sluicemq.server.users;
 
 import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
@@ -31,6 +32,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -49,6 +51,12 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     private final Runnable accessChanged;
     /** Replaced under this object's lock; read without it. */
     private volatile UserSources state;
+
+    /** Commits the text of the users file to the cluster; null for a single broker. */
+    private Consumer<String> replicator;
+
+    /** Whether the users came from the cluster, so that the users file is only a copy. */
+    private boolean replicated;
 
     /** {@code stored} is null if the users file has never existed; {@code file} is null if users cannot be stored. */
     private record UserSources(List<UserConfig> configured, UsersFileContents stored, UsersFile file) {
@@ -118,6 +126,65 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         }
     }
 
+    // ---- replication
+
+    /** Sends all later changes to {@code target} instead of the users file. */
+    public synchronized void replicateWith(Consumer<String> target) {
+        replicator = target;
+    }
+
+    /** The stored users in the format of the users file; empty if none have ever been stored. */
+    public Optional<String> storedText() {
+        return Optional.ofNullable(state.stored).map(UsersFile::text);
+    }
+
+    /** Replaces all users with the cluster's; {@code text} is the leader's {@link #storedText}. */
+    public synchronized void load(List<UserConfig> configured, Optional<String> text) {
+        replicated = true;
+        UserSources next = new UserSources(configured, text.map(UsersFile::parse).orElse(null), state.file);
+        if (!next.equals(state)) {
+            UserAccountsSnapshot users = assemble(configured, next.stored);
+            state = next;
+            publish(users);
+        }
+    }
+
+    /** Replaces the configured users once {@code commit} has returned, unless a stored user has one of their names. */
+    public synchronized void replaceConfigured(ServerConfig config, String actor, Runnable commit) {
+        UserAccountsSnapshot users = assemble(config.users(), state.stored);
+        commit.run();
+        replace(config, state.stored, users, actor);
+    }
+
+    /** Replaces the users in {@code before} with those in {@code after}, unless one of them has changed since. */
+    public void compareAndSet(String before, String after, String actor) {
+        UsersFileContents expected = UsersFile.parse(before);
+        UsersFileContents wanted = UsersFile.parse(after);
+        Stream.concat(expected.users().stream(), wanted.users().stream())
+                .map(StoredUser::name)
+                .distinct()
+                .forEach(name -> change(name, actor, users -> {
+                    if (!users.find(name).equals(expected.find(name))) {
+                        throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
+                                "user '" + name + "' was changed concurrently; try again");
+                    }
+                    return wanted.find(name).map(users::with).orElseGet(() -> users.without(name));
+                }));
+    }
+
+    private UsersFileContents replicate(UsersFile.UsersUpdate change) {
+        UsersFileContents next = change.apply(state.stored == null ? UsersFileContents.empty() : state.stored);
+        try {
+            assemble(state.configured, next); // every node must be able to load what is committed
+            String text = UsersFile.text(next);
+            UsersFile.parse(text);
+            replicator.accept(text);
+        } catch (IllegalArgumentException e) {
+            throw new UserChangeException(UserChangeException.Reason.INVALID, e.getMessage(), e);
+        }
+        return next;
+    }
+
     // ---- reload
 
     /**
@@ -149,6 +216,10 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
      * @throws UserChangeException if two users have the same name
      */
     public synchronized int reloadFile(String actor) throws ConfigException {
+        if (replicated) {
+            throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
+                    "the users file of a cluster member is only a copy; use 'sluicemq user --data DIR'");
+        }
         if (state.file == null || !state.file.exists()) {
             return 0;
         }
@@ -279,7 +350,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
                     .filter(user -> imported.equals(user.password()))
                     .map(user -> users.with(user.withPassword(imported.rehashed())))
                     .orElse(users));
-        } catch (UserChangeException e) {
+        } catch (UserChangeException | ClusterUnavailableException e) {
             // change() has logged any file error, and the login is valid regardless.
             LOG.debug("User '{}' keeps the imported password hash", name, e);
         }
@@ -333,6 +404,15 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         change(name, actor, users -> users.with(required(users, name).withPermissions(virtualHost, null)));
     }
 
+    /** Revokes the permissions of all stored users in a deleted virtual host. */
+    public synchronized void revokeAll(String virtualHost, String actor) {
+        if (state.stored != null
+                && state.stored.users().stream().anyMatch(user -> user.permissions().containsKey(virtualHost))) {
+            store(actor, users -> new UsersFileContents(users.decoySecret(),
+                    users.users().stream().map(user -> user.withPermissions(virtualHost, null)).toList()));
+        }
+    }
+
     static StoredUser required(UsersFileContents users, String name) {
         return users.find(name).orElseThrow(
                 () -> new UserChangeException(UserChangeException.Reason.NOT_FOUND, "user '" + name + "' not found"));
@@ -343,13 +423,17 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
             throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
                     "user '" + name + "' is defined in the broker's configuration and must be changed there");
         }
+        store(actor, change);
+    }
+
+    private void store(String actor, UsersFile.UsersUpdate change) {
         UsersFile file = state.file;
         if (file == null) {
             throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
                     "cannot store users: the broker has neither a data directory nor a users-file");
         }
         try {
-            install(file.change(change), actor);
+            install(replicator == null ? file.change(change) : replicate(change), actor);
         } catch (IOException e) {
             LogEvent.USERS_FILE_IO_FAILED.log(LOG, "Cannot update users file {}: {}", file.path(), e.toString());
             throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,

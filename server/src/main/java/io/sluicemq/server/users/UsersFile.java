@@ -108,7 +108,21 @@ public final class UsersFile {
     /** @throws ConfigException if the file is unreadable or invalid; problems give file and line, never a secret */
     public UsersFileContents read() throws ConfigException {
         List<ConfigProblem> problems = new ArrayList<>();
-        ConfigValues settings = YamlConfigReader.read(path, UserConfigKeys.USERS_FILE_ROOT, problems);
+        return contents(YamlConfigReader.read(path, UserConfigKeys.USERS_FILE_ROOT, problems), problems);
+    }
+
+    /** Parses the output of {@link #text}; throws {@link IllegalArgumentException} if it is invalid. */
+    static UsersFileContents parse(String text) {
+        List<ConfigProblem> problems = new ArrayList<>();
+        try {
+            return contents(
+                    YamlConfigReader.read(text, "replicated users", UserConfigKeys.USERS_FILE_ROOT, problems), problems);
+        } catch (ConfigException e) {
+            throw new IllegalArgumentException(e.getMessage(), e);
+        }
+    }
+
+    private static UsersFileContents contents(ConfigValues settings, List<ConfigProblem> problems) throws ConfigException {
         List<StoredUser> users = new ArrayList<>();
         for (ConfigValues section : settings.list(UserConfigKeys.STORED_USERS)) {
             section.find(UserConfigKeys.USER_NAME).ifPresent(name -> users.add(new StoredUser(
@@ -215,7 +229,8 @@ public final class UsersFile {
         return FileChannel.open(file, options, mode);
     }
 
-    private static void replace(Path target, String text) throws IOException {
+    /** Replaces any file atomically and durably, making it readable only by its owner. */
+    public static void replace(Path target, String text) throws IOException {
         Path temp = target.resolveSibling(target.getFileName() + NEW);
         Files.deleteIfExists(temp);
         try {
@@ -235,7 +250,7 @@ public final class UsersFile {
         }
     }
 
-    private static String text(UsersFileContents stored) {
+    static String text(UsersFileContents stored) {
         DumpSettings settings = DumpSettings.builder().setSchema(new FailsafeSchema())
                 .setIndicatorIndent(2).setIndentWithIndicator(true).setSplitLines(false).build();
         Node root = mapping(List.of(

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * The contents of a users file. Immutable.
@@ -18,7 +19,7 @@ public record UsersFileContents(byte[] decoySecret, List<StoredUser> users) {
         users = List.copyOf(users);
     }
 
-    static UsersFileContents empty() {
+    public static UsersFileContents empty() {
         return new UsersFileContents(UserAccountsSnapshot.newDecoySecret(), List.of());
     }
 
@@ -39,6 +40,12 @@ public record UsersFileContents(byte[] decoySecret, List<StoredUser> users) {
             all.add(user);
         }
         return new UsersFileContents(decoySecret, all);
+    }
+
+    /** Returns the users that {@code other} lacks or defines differently. */
+    UsersFileContents minus(UsersFileContents other) {
+        Set<StoredUser> same = Set.copyOf(other.users);
+        return new UsersFileContents(decoySecret, users.stream().filter(user -> !same.contains(user)).toList());
     }
 
     UsersFileContents without(String name) {

@@ -11,6 +11,7 @@ import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
+import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.management.AdminRequestFailedException;
 import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.AdminSocketClient;
@@ -35,6 +36,7 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Implements {@code sluicemq user}: edits the {@link UsersFile} and asks the broker, if running, to reload it. The
@@ -205,7 +207,32 @@ public final class UsersFileEditor {
         return patterns.isEmpty() ? "nothing" : OptionType.listOf(OptionType.STRING).format(patterns);
     }
 
+    /** A member's users file is only a copy, so its node passes the change to the leader. */
+    private int changeInCluster(Path member, String done, UsersFile.UsersUpdate change) {
+        ObjectNode request = JSON.createObjectNode().put("command", "stored-users");
+        try {
+            UsersFileContents before = UsersFile.parse(
+                    AdminSocketClient.request(member, request, TIMEOUT).path("users").asString());
+            UsersFileContents after = change.apply(before);
+            request.put("before", UsersFile.text(before.minus(after))).put("after", UsersFile.text(after.minus(before)));
+            AdminSocketClient.request(member, request, TIMEOUT);
+        } catch (UserChangeException e) {
+            return rejected(e);
+        } catch (AdminSocketUnreachableException e) {
+            return failed("changing a cluster's users requires a running node: " + e.getMessage());
+        } catch (AdminRequestFailedException e) {
+            return failed(e.getMessage());
+        }
+        out.println(done + " in the cluster.");
+        out.flush();
+        return 0;
+    }
+
     private int change(String done, UsersFile.UsersUpdate change) {
+        Path directory = file.path().resolveSibling("");
+        if (ClusterDirectory.isMember(directory)) {
+            return changeInCluster(directory, done, change);
+        }
         try {
             file.change(change);
         } catch (UserChangeException e) {

@@ -51,7 +51,7 @@ function queueAdvice(queue) {
 function raiseLimitAdvice({waiting, address, kind}) {
     const limit = /^(max|page)-[a-z-]+/.exec(waiting[0]?.limit ?? '')?.[0];
     return limit && kind !== 'virtual host' && /^[\w.-]+$/.test(address) && h('li', {key: 'raise'},
-        'Or raise the limit until the next reload: ', h('code', null, 'sluicemq limit ' + address + ' ' + limit + '=…'));
+        'Or raise the limit: ', h('code', null, 'sluicemq limit ' + address + ' ' + limit + '=…'));
 }
 
 const depth = queue => queue.messages_ready + queue.messages_unacknowledged + queue.messages_delayed;

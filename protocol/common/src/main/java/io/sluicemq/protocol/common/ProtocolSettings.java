@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
  * The configuration that applies to every protocol.
  *
  * @param version the product version reported to clients
+ * @param virtualHosts a thread-safe view that changes at run time, so it must not be copied
  * @param channelMax the highest channel or session number
  * @param frameMax the maximum frame size in bytes, for protocols that split messages into frames
  * @param heartbeat the heartbeat interval to offer; zero for none

@@ -1,0 +1,93 @@
+package io.sluicemq.server;
+
+import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.cluster.ClusterDirectory;
+import io.sluicemq.server.config.StoredSettings;
+import io.sluicemq.server.config.UserConfigKeys;
+import io.sluicemq.server.users.UsersFile;
+import io.sluicemq.store.replica.Epoch;
+import io.sluicemq.store.replica.EpochEndedException;
+import io.sluicemq.store.replica.Replica;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stores the settings and a cluster's users. A single broker writes files in its data directory. A cluster replicates
+ * the same text, and each node copies it to those files for backups. Thread-safe; a document has one writer at a time.
+ */
+final class SettingsDocuments {
+    static final String SETTINGS = StoredSettings.FILE;
+    static final String USERS = UserConfigKeys.DEFAULT_USERS_FILE;
+
+    private static final Logger LOG = LoggerFactory.getLogger(SettingsDocuments.class);
+
+    private final BrokerRuntime runtime;
+
+    /** Null for an in-memory broker. */
+    private final Path data;
+
+    /** Null unless this node leads a cluster. */
+    private volatile Epoch epoch;
+
+    SettingsDocuments(BrokerRuntime runtime) {
+        this.runtime = runtime;
+        this.data = runtime.config().data();
+    }
+
+    void setEpoch(Epoch next) {
+        epoch = next;
+    }
+
+    /** A member ignores the file, which is only a copy. */
+    StoredSettings readSettings() throws IOException {
+        return data == null || Files.notExists(data.resolve(SETTINGS)) || ClusterDirectory.isMember(data)
+                ? StoredSettings.empty()
+                : StoredSettings.parse(Files.readString(data.resolve(SETTINGS)));
+    }
+
+    /** Returns when the document is durable: on a majority, in a cluster. */
+    void put(String name, String text) {
+        byte[] content = encode(name, text);
+        try {
+            if (runtime.node().isPresent()) {
+                Optional.ofNullable(epoch).orElseThrow(runtime.node().get()::unavailable).putDocument(name, content);
+                mirror(name, content);
+            } else if (data != null) {
+                UsersFile.replace(data.resolve(name).toAbsolutePath(), text);
+            }
+        } catch (EpochEndedException e) {
+            throw new ClusterUnavailableException("this node lost leadership; the outcome of the change is unknown", e);
+        } catch (IOException e) {
+            throw new IllegalStateException("cannot update " + data.resolve(name) + ": " + e, e);
+        }
+    }
+
+    static byte[] encode(String name, String text) {
+        byte[] content = text.getBytes(StandardCharsets.UTF_8);
+        if (content.length > Replica.MAX_DOCUMENT_BYTES) {
+            throw new IllegalArgumentException(name + " would exceed its limit of " + Replica.MAX_DOCUMENT_BYTES + " bytes");
+        }
+        return content;
+    }
+
+    /** @param content null if the cluster has no such document */
+    synchronized void mirror(String name, byte[] content) {
+        Path file = data.resolve(name).toAbsolutePath();
+        try {
+            if (content == null) {
+                Files.deleteIfExists(file);
+            } else if (Files.notExists(file) || !Arrays.equals(Files.readAllBytes(file), content)) {
+                UsersFile.replace(file, new String(content, StandardCharsets.UTF_8));
+            }
+        } catch (IOException e) {
+            LogEvent.SETTINGS_COPY_FAILED.log(LOG, "Cannot update the local copy {}: {}", file, e.toString());
+        }
+    }
+}

@@ -1,0 +1,320 @@
+package io.sluicemq.server;
+
+import io.sluicemq.api.admin.VirtualHostMetadata;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.server.config.AddressConfigKeys;
+import io.sluicemq.server.config.ServerConfig;
+import io.sluicemq.server.config.ServerConfigKeys;
+import io.sluicemq.server.config.SettingOverrides;
+import io.sluicemq.server.config.SharedConfiguration;
+import io.sluicemq.server.config.StoredSettings;
+import io.sluicemq.server.config.VhostConfigKeys;
+import io.sluicemq.store.replica.Epoch;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import tools.jackson.databind.node.ObjectNode;
+
+/**
+ * The virtual hosts, address settings and limits in effect: a configuration plus the {@link StoredSettings}. The
+ * configuration is this process's own or, on a cluster member, the replicated one. Every change is validated, stored
+ * and only then applied. Thread-safe; changes block, so they must not run on an event loop.
+ */
+final class SharedSettings {
+    private static final Logger LOG = LoggerFactory.getLogger(SharedSettings.class);
+    private static final int MAX_VIRTUAL_HOSTS = 4096;
+
+    /** @param rules the address settings of {@code base}, unless the embedding application has replaced them */
+    private record State(ServerConfig base, List<AddressSettings.Rule> rules, StoredSettings stored, ServerConfig effective) {
+        State(ServerConfig base, List<AddressSettings.Rule> rules, StoredSettings stored) {
+            this(base, rules, stored, SettingOverrides.apply(base, rules, stored));
+        }
+
+        State(ServerConfig base, StoredSettings stored) {
+            this(base, base.addressSettings().rules(), stored);
+        }
+    }
+
+    private final BrokerRuntime runtime;
+    private final ReloadableConfig.LoadedConfig started;
+    private final SettingsDocuments documents;
+    private volatile ReloadableConfig.LoadedConfig local;
+    private volatile State state;
+
+    /** Whether the state came from the cluster. */
+    private volatile boolean replicated;
+
+    SharedSettings(BrokerRuntime runtime, ReloadableConfig.LoadedConfig started) {
+        this.runtime = runtime;
+        this.started = started;
+        this.local = started;
+        this.documents = new SettingsDocuments(runtime);
+        try {
+            StoredSettings found = documents.readSettings();
+            StoredSettings stored = found.copy();
+            stored.rebase(SharedConfiguration.overridable(started.settings()))
+                    .forEach(each -> LogEvent.CONFIGURATION_RELOADED.log(LOG, "The configuration changed {}", each));
+            state = new State(started.config(), stored);
+            if (found.hasOverrides() && !stored.equals(found)) {
+                documents.put(SettingsDocuments.SETTINGS, stored.text());
+            }
+        } catch (IOException | IllegalArgumentException | IllegalStateException e) {
+            throw new StartupException("cannot use " + StoredSettings.FILE + " in " + started.config().data() + ": "
+                    + e.getMessage() + "; correct the file or restore a backup", e);
+        }
+        if (started.cluster() != null) {
+            runtime.users().replicateWith(text -> documents.put(SettingsDocuments.USERS, text));
+        }
+    }
+
+    /** The configuration from which the next engine is built. */
+    ServerConfig effectiveConfig() {
+        return state.effective();
+    }
+
+    /** The result must not be modified. */
+    StoredSettings stored() {
+        return state.stored();
+    }
+
+    // ---- cluster
+
+    /** @param epoch null while this node does not lead */
+    void setEpoch(Epoch epoch) {
+        documents.setEpoch(epoch);
+    }
+
+    Map<String, byte[]> initialDocuments() {
+        StoredSettings stored = stored().copy();
+        stored.rebase(localConfiguration());
+        Map<String, byte[]> initial = new HashMap<>();
+        initial.put(SettingsDocuments.SETTINGS, SettingsDocuments.encode(SettingsDocuments.SETTINGS, stored.text()));
+        runtime.users().storedText().ifPresent(
+                text -> initial.put(SettingsDocuments.USERS, SettingsDocuments.encode(SettingsDocuments.USERS, text)));
+        return initial;
+    }
+
+    private ObjectNode localConfiguration() {
+        return SharedConfiguration.of(local.settings(), stored().configuration());
+    }
+
+    /** Adopts the cluster's documents, if this node has any. No engine may be running. */
+    synchronized void load(Map<String, byte[]> all) {
+        byte[] settings = all.get(SettingsDocuments.SETTINGS);
+        if (settings == null) {
+            return;
+        }
+        StoredSettings stored = StoredSettings.parse(new String(settings, StandardCharsets.UTF_8));
+        boolean reconfigured = !replicated || !stored.configuration().equals(stored().configuration());
+        state = new State(reconfigured ? baseOf(stored.configuration()) : state.base(), stored);
+        replicated = true;
+        byte[] users = all.get(SettingsDocuments.USERS);
+        runtime.users().load(
+                state.base().users(), Optional.ofNullable(users).map(each -> new String(each, StandardCharsets.UTF_8)));
+        documents.mirror(SettingsDocuments.SETTINGS, settings);
+        documents.mirror(SettingsDocuments.USERS, users);
+        if (reconfigured) {
+            warnIfDifferent();
+        }
+    }
+
+    private void warnIfDifferent() {
+        List<String> keys = SharedConfiguration.changedKeys(stored().configuration(), localConfiguration());
+        if (!keys.isEmpty()) {
+            LogEvent.SHARED_SETTINGS_DIFFER.log(LOG,
+                    "Using the cluster's settings; this node's configuration differs in: {}", String.join(", ", keys));
+        }
+    }
+
+    private ServerConfig baseOf(ObjectNode configuration) {
+        return SharedConfiguration.apply(configuration, started.settings(), reloadablePartOf(local.config()));
+    }
+
+    private ServerConfig reloadablePartOf(ServerConfig next) {
+        return started.config().withShared(next.virtualHosts(), next.users(), started.config().limits(),
+                next.addressSettings(), next.virtualHostLimits(), next.hostLimits());
+    }
+
+    // ---- reload
+
+    /** Applies a reloaded file and updates the two lists. A cluster member applies it to the whole cluster. */
+    void reload(ReloadableConfig.LoadedConfig next, String actor, List<String> applied, List<String> needRestart) {
+        local = next;
+        if (reloadLocally(next, actor, applied, needRestart)) {
+            return;
+        }
+        SharedConfiguration.ENTRIES.forEach(entry -> applied.remove(entry.key()));
+        ObjectNode configuration = localConfiguration();
+        if (configuration.equals(stored().configuration())) {
+            return; // renewing certificates or addresses must work without a leader
+        }
+        if (runtime.serving().isPresent()) {
+            reconfigure(configuration, actor, applied, needRestart);
+        } else {
+            SharedSettingsCommands.reconfigureLeader(
+                    runtime.node().orElseThrow().forwarder(), configuration, actor, applied, needRestart);
+        }
+    }
+
+    /** Returns false on a cluster member. */
+    private synchronized boolean reloadLocally(
+            ReloadableConfig.LoadedConfig next, String actor, List<String> applied, List<String> needRestart) {
+        if (replicated) {
+            return false;
+        }
+        State rebased = rebase(reloadablePartOf(next.config()), SharedConfiguration.overridable(next.settings()), applied);
+        if (started.cluster() == null && !rebased.stored().equals(stored())
+                && (stored().hasOverrides() || rebased.stored().hasOverrides())) {
+            store(rebased);
+        }
+        runtime.users().replace(next.config(), next.stored(), next.users(), actor);
+        needRestart.addAll(apply(rebased));
+        return true;
+    }
+
+    /** Replaces the cluster's configuration. Runs on the leader. */
+    synchronized void reconfigure(ObjectNode configuration, String actor, List<String> applied, List<String> needRestart) {
+        for (String key : SharedConfiguration.changedKeys(stored().configuration(), configuration)) {
+            (ReloadResult.RELOADABLE.contains(key) ? applied : needRestart).add(key);
+        }
+        State rebased = rebase(baseOf(configuration), configuration, applied);
+        runtime.users().replaceConfigured(rebased.base(), actor, () -> store(rebased));
+        needRestart.addAll(apply(rebased));
+        warnIfDifferent();
+    }
+
+    private State rebase(ServerConfig base, ObjectNode configuration, List<String> applied) {
+        StoredSettings stored = stored().copy();
+        applied.addAll(stored.rebase(configuration));
+        if (!state.rules().equals(state.base().addressSettings().rules())) {
+            applied.add("address-settings (reverted: settings of the embedding application)");
+        }
+        for (String name : state.base().virtualHosts()) {
+            if (!base.virtualHosts().contains(name)) {
+                // Editing a file never deletes messages.
+                stored.virtualHosts().putIfAbsent(name, VirtualHostMetadata.NONE);
+                applied.add("virtual host " + name + " (no longer configured; kept until 'sluicemq delete vhost')");
+            }
+        }
+        return new State(base, stored);
+    }
+
+    /** Replaces a single broker's configured address settings until the next reload or restart. */
+    synchronized void replaceAddressSettings(List<AddressOptions> rules) {
+        runtime.requireRunning();
+        if (started.cluster() != null) {
+            throw new IllegalStateException("a cluster's address settings change by a reload or over HTTP");
+        }
+        ConfigValues settings = new ConfigValues(ServerConfigKeys.ROOT, ConfigLocation.of("the call"));
+        List<ConfigProblem> problems = new ArrayList<>();
+        rules.forEach(rule -> rule.addTo(settings, settings.location(), problems));
+        List<ConfigValues> sections = settings.list(AddressConfigKeys.ADDRESS_SETTINGS);
+        apply(new State(state.base(), SettingOverrides.rules(sections, problems), stored()));
+    }
+
+    // ---- run-time changes; see ServerAdmin for their contracts
+
+    synchronized void limitAddresses(String match, Map<String, String> values) {
+        change(stored -> stored.overrideAddresses(match, SettingOverrides.checkAddress(match, values)));
+    }
+
+    synchronized boolean clearAddressLimits(String match) {
+        boolean found = stored().addressSettings().containsKey(match);
+        change(stored -> stored.addressSettings().remove(match));
+        return found;
+    }
+
+    Map<String, Map<String, Long>> virtualHostLimits() {
+        ServerConfig config = effectiveConfig();
+        Map<String, Map<String, Long>> all = new LinkedHashMap<>();
+        config.virtualHosts().forEach(name -> all.put(name, SettingOverrides.hostLimits(config, name)));
+        return all;
+    }
+
+    synchronized void limitVirtualHost(String name, String key, Optional<Long> max) {
+        if (!effectiveConfig().virtualHosts().contains(name)) {
+            throw new IllegalArgumentException("unknown vhost '" + name + "'");
+        }
+        Option<Long> option = SettingOverrides.hostLimit(key);
+        String value = max.map(each -> option.type().format(SettingOverrides.parse(option, each.toString())))
+                .orElse(SettingOverrides.UNLIMITED);
+        if (max.isPresent()
+                && List.of(VhostConfigKeys.HOST_MAX_SIZE_BYTES, VhostConfigKeys.HOST_MAX_SIZE_MESSAGES).contains(option)
+                && !runtime.requireServing().await(engine -> engine.enableSizeLimits(name), "limiting a virtual host")) {
+            throw new IllegalStateException("vhost '" + name + "' has queues but no size or message limit yet: set "
+                    + key + " in the configuration and restart the broker");
+        }
+        change(stored -> stored.virtualHostLimits().computeIfAbsent(name, _ -> new LinkedHashMap<>()).put(option.key(), value));
+    }
+
+    synchronized boolean putVirtualHost(String name, VirtualHostMetadata metadata) {
+        boolean created = !effectiveConfig().virtualHosts().contains(name);
+        if (created && effectiveConfig().virtualHosts().size() >= MAX_VIRTUAL_HOSTS) {
+            throw new IllegalStateException("the limit of " + MAX_VIRTUAL_HOSTS + " virtual hosts is reached");
+        }
+        change(stored -> stored.virtualHosts().put(name, metadata));
+        return created;
+    }
+
+    /** Removes the name last, because recovery refuses a journal that has queues of an unknown virtual host. */
+    synchronized boolean deleteVirtualHost(String name, String actor) {
+        EngineRuntime serving = runtime.requireServing();
+        if (state.base().virtualHosts().contains(name)) {
+            throw new IllegalStateException(
+                    "vhost '" + name + "' is in the configuration: remove it from virtual-hosts and reload first");
+        }
+        if (!stored().virtualHosts().containsKey(name)) {
+            return false;
+        }
+        serving.await(engine -> engine.deleteVirtualHost(name), "deleting a virtual host");
+        runtime.users().revokeAll(name, actor);
+        change(stored -> {
+            stored.virtualHosts().remove(name);
+            stored.virtualHostLimits().remove(name);
+        });
+        return true;
+    }
+
+    private void change(Consumer<StoredSettings> change) {
+        runtime.requireRunning();
+        StoredSettings stored = stored().copy();
+        change.accept(stored);
+        State next = new State(state.base(), state.rules(), stored);
+        store(next);
+        apply(next);
+    }
+
+    private void store(State next) {
+        documents.put(SettingsDocuments.SETTINGS, next.stored().text());
+    }
+
+    /** Returns the settings that need a restart. */
+    private List<String> apply(State next) {
+        AddressSettings before = effectiveConfig().addressSettings();
+        AddressSettings after = next.effective().addressSettings();
+        state = next;
+        EngineRuntime serving = runtime.serving().orElse(null);
+        if (serving == null) {
+            return List.of();
+        }
+        if (!before.rules().equals(after.rules()) || !before.topics().equals(after.topics())) {
+            serving.await(engine -> engine.addressSettings(after), "applying address settings");
+        }
+        return serving.applyVirtualHosts(next.effective()).stream()
+                .map(name -> "virtual-host-limits of '" + name + "', which had none")
+                .toList();
+    }
+}

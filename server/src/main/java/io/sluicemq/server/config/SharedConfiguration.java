@@ -1,0 +1,86 @@
+package io.sluicemq.server.config;
+
+import io.sluicemq.base.option.ConfigEntry;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigSection;
+import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.security.HashedPassword;
+import java.util.List;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** The part of the configuration that is the same on all nodes of a cluster, as JSON with hashed passwords. */
+public final class SharedConfiguration {
+    public static final List<ConfigEntry> ENTRIES = List.of(ServerConfigKeys.VIRTUAL_HOSTS, UserConfigKeys.USERS,
+            AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS, VhostConfigKeys.VIRTUAL_HOST_LIMITS);
+
+    private static final ConfigLocation LOCATION = ConfigLocation.of("the cluster's settings");
+    private static final String USERS = UserConfigKeys.USERS.key();
+    private static final String NAME = UserConfigKeys.USER_NAME.key();
+    private static final String PASSWORD = UserConfigKeys.USER_PASSWORD.key();
+    private static final ConfigSection LIMITS = LimitConfigKeys.LIMITS;
+
+    private SharedConfiguration() {}
+
+    /** Returns only the entries that run-time settings can override. */
+    public static ObjectNode overridable(ConfigValues root) {
+        return ConfigJsonCodec.encode(
+                root, List.of(AddressConfigKeys.ADDRESS_SETTINGS, VhostConfigKeys.VIRTUAL_HOST_LIMITS));
+    }
+
+    /** Unchanged passwords keep their hashes from {@code previous}, so equal configurations give equal JSON. */
+    public static ObjectNode of(ConfigValues root, JsonNode previous) {
+        ObjectNode json = ConfigJsonCodec.encode(root, ENTRIES);
+        json.set(LIMITS.key(), ConfigJsonCodec.encode(root.section(LIMITS), List.of(LimitConfigKeys.MAX_MESSAGE_SIZE)));
+        for (JsonNode user : json.path(USERS)) {
+            String password = user.path(PASSWORD).asString();
+            HashedPassword hash = previous.path(USERS).valueStream()
+                    .filter(each -> each.path(NAME).equals(user.path(NAME)))
+                    .map(each -> parseHash(each.path(PASSWORD).asString()))
+                    .filter(each -> each.isHashOf(password))
+                    .findFirst()
+                    .orElseGet(() -> HashedPassword.ofConfigured(password));
+            ((ObjectNode) user).put(PASSWORD, hash.sha256() + " " + hash.sha512());
+        }
+        return json;
+    }
+
+    private static HashedPassword parseHash(String text) {
+        int space = text.indexOf(' ');
+        return HashedPassword.parse(text.substring(0, space), text.substring(space + 1));
+    }
+
+    public static List<String> changedKeys(JsonNode before, JsonNode after) {
+        return ConfigDiff.keys(decode(before), decode(after));
+    }
+
+    private static ConfigValues decode(JsonNode json) {
+        return ConfigJsonCodec.decode(json, new ConfigValues(ServerConfigKeys.ROOT, LOCATION));
+    }
+
+    /** Replaces the shared part of a node's configuration; throws {@link IllegalArgumentException} if it is invalid. */
+    public static ServerConfig apply(JsonNode json, ConfigValues localValues, ServerConfig local) {
+        ConfigValues values = decode(json);
+        ObjectNode localLimits = ConfigJsonCodec.encode(localValues.section(LIMITS), LIMITS.entries());
+        localLimits.remove(LimitConfigKeys.MAX_MESSAGE_SIZE.key());
+        ConfigJsonCodec.decode(localLimits, values.getOrCreate(LIMITS, LOCATION));
+        try {
+            ServerConfig shared = ServerConfig.of(values, List.of());
+            return local.withShared(shared.virtualHosts(),
+                    shared.users().stream().map(user -> withCredentials(user, local.users())).toList(),
+                    shared.limits(), shared.addressSettings(), shared.virtualHostLimits(), shared.hostLimits());
+        } catch (ConfigException e) {
+            throw new IllegalArgumentException(e.getMessage(), e);
+        }
+    }
+
+    /** Prefers the node's own copy of the password, with which logins behave exactly as on a single broker. */
+    private static UserConfig withCredentials(UserConfig user, List<UserConfig> local) {
+        HashedPassword hash = parseHash(user.password());
+        return local.stream()
+                .filter(each -> each.name().equals(user.name()) && hash.isHashOf(each.password()))
+                .findFirst()
+                .map(each -> user.withPassword(each.password(), null))
+                .orElseGet(() -> user.withPassword(null, hash));
+    }
+}
