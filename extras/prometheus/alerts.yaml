@@ -268,3 +268,68 @@ groups:
           summary: "Link {{ $labels.link }} holds {{ $value }} in-doubt messages"
           runbook: >-
             Restore the connection. If the other broker is permanently lost, run 'sluicemq link release'.
+  - name: sluicemq-cluster
+    rules:
+      - alert: SluiceMQClusterNoQuorum
+        expr: sluicemq_cluster_state{state="no-quorum"} == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach a majority and serves no clients"
+          runbook: >-
+            Run 'sluicemq cluster status', then start or reconnect the members that it names.
+      - alert: SluiceMQClusterNodeNotMember
+        expr: sluicemq_cluster_state{state=~"unjoined|failed"} == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is {{ $labels.state }} and does not vote"
+          runbook: >-
+            Run 'sluicemq cluster status' on the node. A wiped member needs 'sluicemq cluster replace'.
+      - alert: SluiceMQClusterMemberDown
+        expr: sluicemq_cluster_member_up == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Member {{ $labels.member }} is down or catching up"
+          runbook: >-
+            Restart or replace it. Run 'sluicemq cluster can-stop' before stopping another node.
+      - alert: SluiceMQClusterNoRedundancy
+        expr: sluicemq_cluster_failures_tolerated == 0
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: "One more failure stops the cluster of {{ $labels.instance }}"
+          runbook: >-
+            Restore the missing members, or add nodes until there are three.
+      - alert: SluiceMQClusterMemberLagging
+        expr: sluicemq_cluster_member_lag_entries > 10000
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Member {{ $labels.member }} is {{ $value }} entries behind"
+          runbook: >-
+            Check the member's disk and network.
+      - alert: SluiceMQClusterMemberDiskLow
+        expr: sluicemq_cluster_member_usable_bytes < 2 * 1024 ^ 3
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Member {{ $labels.member }} has less than 2 GiB of usable disk space"
+          runbook: >-
+            Free disk space. The fullest reachable member blocks the producers of persistent messages.
+      - alert: SluiceMQClusterFrequentElections
+        expr: increase(sluicemq_cluster_elections_total[15m]) > 5
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The leader of {{ $labels.instance }} keeps changing"
+          runbook: >-
+            Check for network loss, slow disks and long pauses, or raise cluster.election-timeout.

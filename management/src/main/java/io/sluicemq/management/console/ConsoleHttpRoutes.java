@@ -24,6 +24,7 @@ public final class ConsoleHttpRoutes {
             "icon.svg",
             "pages/actions.js",
             "pages/addresses.js",
+            "pages/cluster.js",
             "pages/connections.js",
             "pages/events.js",
             "pages/exchanges.js",

@@ -1,6 +1,7 @@
 package io.sluicemq.management.metrics;
 
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.ApiException;
@@ -12,13 +13,13 @@ import java.util.List;
 /** The {@code /metrics} endpoint. The handler is thread-safe and may block. */
 public final class MetricsHttpRoutes implements AutoCloseable {
 
-    private final BrokerAdmin broker;
+    private final ServerAdmin server;
     private final MetricsOptions options;
     private final MetricsScrapeCache cache;
     private final JvmMetrics jvm = new JvmMetrics();
 
     public MetricsHttpRoutes(BrokerAdmin broker, ServerAdmin server, MetricsOptions options) {
-        this.broker = broker;
+        this.server = server;
         this.options = options;
         this.cache = new MetricsScrapeCache(broker, server, options);
     }
@@ -31,12 +32,17 @@ public final class MetricsHttpRoutes implements AutoCloseable {
     }
 
     private ApiResponse metrics(ApiRequest call) {
-        if (!options.open() && !broker.virtualHosts().stream().allMatch(call.login().user()::canAccess)) {
+        if (!options.open() && !server.virtualHostLimits().keySet().stream().allMatch(call.login().user()::canAccess)) {
             throw ApiException.forbidden("metrics require access to all virtual hosts, which user '"
                     + call.login().user().name() + "' does not have");
         }
         PrometheusWriter format = PrometheusWriter.forAcceptHeader(call.header("accept"));
-        MetricsScrapeData data = call.await(cache.get());
+        MetricsScrapeData data;
+        try {
+            data = call.await(cache.get());
+        } catch (ClusterUnavailableException e) {
+            data = call.await(cache.withoutEngine());
+        }
         return ApiResponse.of(format.contentType(), format.write(data, jvm.scrape()));
     }
 

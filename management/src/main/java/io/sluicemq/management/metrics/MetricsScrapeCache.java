@@ -1,6 +1,7 @@
 package io.sluicemq.management.metrics;
 
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerAdmin;
@@ -34,12 +35,19 @@ final class MetricsScrapeCache {
         this.options = options;
     }
 
+    /** Collects the metrics of a cluster node that does not lead. */
+    CompletableFuture<MetricsScrapeData> withoutEngine() {
+        return server.metrics().thenApply(process -> new MetricsScrapeData(server.version(), server.startedMillis(),
+                null, process, null, null, null, null, 0, server.cluster().map(ClusterAdmin::status)));
+    }
+
     synchronized CompletableFuture<MetricsScrapeData> get() {
         long now = System.nanoTime();
         boolean stale = latest == null || latest.isCompletedExceptionally()
                 || latest.isDone() && now - latestNanos > MAX_AGE_NANOS;
         if (stale) {
             latestNanos = now;
+            latest = null; // stays so on a node that has lost its engine
             latest = broker.metrics().thenCombine(server.metrics(), (metrics, process) -> {
                 synchronized (this) {
                     TopNSelection<QueueView> queues = TopNSelection.of(
@@ -60,7 +68,7 @@ final class MetricsScrapeCache {
                     return new MetricsScrapeData(
                             server.version(), server.startedMillis(), metrics, process, queues,
                             otherQueues.update(queues), addresses, otherAddresses.update(addresses),
-                            System.nanoTime() - now);
+                            System.nanoTime() - now, server.cluster().map(ClusterAdmin::status));
                 }
             });
         }

@@ -1,13 +1,16 @@
 package io.sluicemq.management.metrics;
 
+import io.sluicemq.api.admin.ClusterStatus;
 import io.sluicemq.api.admin.MetricsSnapshot;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
+import java.util.Optional;
 
 /**
  * The immutable data for one metrics scrape.
  *
+ * @param broker null on a cluster node that does not lead, as are the queues, the addresses and their sums
  * @param queueSums the counters of the aggregated queues; see {@link MetricsScrapeCache} for their order
  * @param addressSums the counters of the aggregated addresses
  * @param nanos the collection time
@@ -21,7 +24,8 @@ record MetricsScrapeData(
         long[] queueSums,
         TopNSelection<AddressMetrics> addresses,
         long[] addressSums,
-        long nanos) {
+        long nanos,
+        Optional<ClusterStatus> cluster) {
 
     long counter(String name) {
         Long value = broker.counters().get(name);

@@ -61,6 +61,9 @@ final class PrometheusWriter {
     byte[] write(MetricsScrapeData data, MetricSnapshots others) {
         List<MetricSnapshot> all = new ArrayList<>();
         for (MetricDefinition metric : BrokerMetrics.ALL) {
+            if (data.broker() == null && ClusterMetrics.needsEngine(metric)) {
+                continue;
+            }
             MetricSampleBuilder points = new MetricSampleBuilder(metric, data.startedMillis());
             metric.source().read(data, points);
             all.add(points.toSnapshot());

@@ -12,6 +12,7 @@ import {queue} from './pages/queue.js';
 import {addresses} from './pages/addresses.js';
 import {exchange, exchanges} from './pages/exchanges.js';
 import {connection, connections} from './pages/connections.js';
+import {cluster} from './pages/cluster.js';
 import {events} from './pages/events.js';
 import {settings} from './pages/settings.js';
 
@@ -27,13 +28,14 @@ const PAGES = {
     addresses: {0: addresses},
     exchanges: {0: exchanges, 2: exchange},
     connections: {0: connections, 1: connection},
+    cluster: {0: cluster},
     events: {0: events},
     settings: {0: settings},
 };
 
 const MENU = [
     ['', 'Overview'], ['flow', 'Flow map'], ['queues', 'Queues'], ['addresses', 'Addresses'], ['exchanges', 'Exchanges'],
-    ['connections', 'Connections'], ['events', 'Events'], ['settings', 'Settings'],
+    ['connections', 'Connections'], ['events', 'Events'], ['cluster', 'Cluster'], ['settings', 'Settings'],
 ];
 
 const model = {

@@ -85,10 +85,11 @@ export function blockedPanel(why, overview) {
     const blocking = why.addresses.filter(each => each.waiting.length > 0);
     const shown = [...blocking, ...why.addresses.filter(each => each.waiting.length === 0)];
     const shortage = why.shortage || overview?.shortage;
-    if (shown.length === 0 && !shortage) {
+    if (shown.length === 0 && !shortage && !why.cluster) {
         return null;
     }
     return panel('Blocked producers',
+        why.cluster && h('p', null, h('a', {href: link('cluster')}, 'Cluster'), ': ' + why.cluster + '.'),
         shortage && h('p', null, chip('bad', shortage.blocked + ' blocked'), ' ' + shortage.reason
             + (why.shortage ? ', for ' + f.duration(why.shortage.since_ms) : '') + '.'),
         why.shortage?.holders.length > 0 && h('ul', null, why.shortage.holders.map((each, index) =>

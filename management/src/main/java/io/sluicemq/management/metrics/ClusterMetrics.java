@@ -1,0 +1,68 @@
+package io.sluicemq.management.metrics;
+
+import static io.sluicemq.management.metrics.MetricDefinition.counter;
+import static io.sluicemq.management.metrics.MetricDefinition.gauge;
+import static io.sluicemq.management.metrics.MetricDefinition.histogram;
+
+import io.sluicemq.api.admin.ClusterStatus;
+import io.sluicemq.api.admin.ClusterStatus.NodeState;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.BiConsumer;
+import java.util.function.ToLongFunction;
+
+/** Defines the metrics that every node of a cluster exports. A single broker has no samples for them. */
+final class ClusterMetrics {
+    private static final Set<NodeState> WORKING = Set.of(NodeState.LEADER, NodeState.FOLLOWER);
+
+    static final List<MetricDefinition> ALL = List.of(
+            gauge("sluicemq_cluster_state", "1 for this node's current state, otherwise 0.",
+                    of(ClusterMetrics::states)).by("state"),
+            gauge("sluicemq_cluster_term", "Current Raft term.",
+                    of((status, points) -> points.add(status.term()))),
+            counter("sluicemq_cluster_elections_total", "Leader changes that this node has seen.",
+                    of((status, points) -> points.add(status.elections()))),
+            gauge("sluicemq_cluster_commit_index", "Index of the last committed entry.",
+                    of((status, points) -> points.add(status.commitIndex()))),
+            gauge("sluicemq_cluster_failures_tolerated", "Further members that may fail; negative without a majority.",
+                    of((status, points) -> points.add(status.failuresTolerated()))),
+            gauge("sluicemq_cluster_commit_wait_seconds", "Age of the leader's oldest uncommitted change.",
+                    of((status, points) -> points.add(status.commitWaitMillis() / 1e3))),
+            histogram("sluicemq_cluster_commit_duration_seconds", "Time to commit an entry that this node proposed.",
+                    of((status, points) -> points.add(status.commitNanos(), 1e9))),
+            histogram("sluicemq_cluster_entry_bytes", "Size of the entries that this node proposed.",
+                    of((status, points) -> points.add(status.entryBytes(), 1))),
+            gauge("sluicemq_cluster_member_up", "1 if the member is a reachable leader or follower, otherwise 0.",
+                    members(member -> WORKING.contains(member.state()) ? 1 : 0)).by("member"),
+            gauge("sluicemq_cluster_member_lag_entries", "Committed entries that the member has not applied.",
+                    members(ClusterStatus.Member::lagEntries)).by("member"),
+            gauge("sluicemq_cluster_member_usable_bytes", "Disk space that the journal may use on the member; absent if unknown.",
+                    members(ClusterStatus.Member::usableBytes)).by("member"));
+
+    /** The other metrics that a node without an engine exports. */
+    private static final Set<String> PROCESS =
+            Set.of("sluicemq_info", "sluicemq_start_time_seconds", "sluicemq_failed_tasks_total");
+
+    private ClusterMetrics() {}
+
+    static boolean needsEngine(MetricDefinition metric) {
+        return !ALL.contains(metric) && !PROCESS.contains(metric.name());
+    }
+
+    private static MetricDefinition.Source of(BiConsumer<ClusterStatus, MetricSampleBuilder> source) {
+        return (data, points) -> data.cluster().ifPresent(status -> source.accept(status, points));
+    }
+
+    private static void states(ClusterStatus status, MetricSampleBuilder points) {
+        for (NodeState state : EnumSet.complementOf(EnumSet.of(NodeState.UNREACHABLE))) {
+            points.add(state == status.state() ? 1 : 0, state.label());
+        }
+    }
+
+    private static MetricDefinition.Source members(ToLongFunction<ClusterStatus.Member> value) {
+        return of((status, points) -> status.members().stream()
+                .filter(member -> member.voter() && value.applyAsLong(member) >= 0)
+                .forEach(member -> points.add(value.applyAsLong(member), member.name())));
+    }
+}

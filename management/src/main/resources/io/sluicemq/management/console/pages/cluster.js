@@ -1,0 +1,46 @@
+// The cluster's leader and members, as this node sees them.
+
+import {h} from '../dom.js';
+import * as api from '../api.js';
+import * as f from '../format.js';
+import {chip, detailList, panel, table, title} from '../components.js';
+
+const SEVERITIES = {leader: 'good', follower: 'good', 'catching-up': 'warn', unjoined: 'neutral'};
+
+const stateChip = ({state}) => chip(SEVERITIES[state] ?? 'bad', state.replace('-', ' '));
+
+export const cluster = {
+    title: () => 'Cluster',
+
+    load: (context, signal) => api.get('/api/cluster', signal).catch(error => error.status === 404 ? {} : Promise.reject(error)),
+
+    view(status) {
+        if (!status.members) {
+            return [title('Cluster'), h('p', null, 'This is a single broker: its configuration has no cluster section.')];
+        }
+        return [
+            title('Cluster'),
+            panel('Node ' + status.node, detailList([
+                ['State', stateChip(status)],
+                status.reason && ['Blocked', status.reason],
+                ['Leader', status.leader ?? 'none'],
+                ['Failures tolerated', f.count(Math.max(0, status.failures_tolerated))],
+                ['Term', f.count(status.term)],
+                ['Leader changes', f.count(status.elections)],
+                ['Cluster ID', status.cluster_id ?? 'none'],
+            ])),
+            panel('Nodes', table({
+                caption: 'Nodes', rows: status.members, key: each => each.name, empty: 'No nodes.',
+                columns: [
+                    {name: 'Node', cell: each => each.name},
+                    {name: 'Address', cell: each => each.address},
+                    {name: 'State', cell: stateChip},
+                    {name: 'Member', cell: each => each.voter ? 'yes' : 'no'},
+                    {name: 'Lag (entries)', number: true, cell: each => f.count(each.lag_entries)},
+                    {name: 'Free disk', number: true, cell: each => each.usable_bytes < 0 ? '' : f.bytes(each.usable_bytes)},
+                    {name: 'Version', cell: each => each.version},
+                ],
+            })),
+        ];
+    },
+};
