@@ -71,6 +71,11 @@ public final class HashedPassword {
         return of(password, ScramKeys.MIN_ITERATIONS, ScramKeys.MIN_ITERATIONS);
     }
 
+    /** Whether {@link #of} accepts the password. */
+    public static boolean canHash(String password) {
+        return SaslPrep.prepare(password) != null;
+    }
+
     /** Verifies a password. Do not call on an event loop. */
     public boolean isHashOf(String password) {
         return matches(password.getBytes(StandardCharsets.UTF_8), SaslPrep.prepare(password));

@@ -78,7 +78,7 @@ public final class StandaloneServer {
                 .addShutdownHook(new Thread(() -> Runtime.getRuntime().halt(stop(broker)), "sluicemq-exit"));
         SighupHandler.install(() -> reload(broker));
         LogEvent.BROKER_STARTED.log(LOG,
-                "{}", startLine(config, broker.users().list().stream().map(UserView::name).toList()));
+                "{}", startLine(broker.settings().effectiveConfig(), broker.users().list().stream().map(UserView::name).toList()));
         out.println(readyLine(broker, ManagementFactory.getRuntimeMXBean().getUptime()));
         out.flush();
         return awaitFailure(broker, config.limits().messageMemory());
@@ -125,7 +125,7 @@ public final class StandaloneServer {
         } catch (ConfigException e) {
             LogEvent.CONFIGURATION_INVALID.log(LOG, "Configuration is invalid; reload applied no changes:");
             e.problems().forEach(problem -> LogEvent.CONFIGURATION_ERROR.log(LOG, "{}", problem));
-        } catch (IllegalStateException | ClusterUnavailableException e) {
+        } catch (IllegalArgumentException | IllegalStateException | ClusterUnavailableException e) {
             LogEvent.RELOAD_SKIPPED.log(LOG, "Cannot reload the configuration: {}", e.getMessage());
         }
     }
@@ -147,7 +147,7 @@ public final class StandaloneServer {
                 + config.ioThreads()
                 + ", heap " + (Runtime.getRuntime().maxMemory() >> 20) + " MiB, message memory "
                 + (config.limits().messageMemory() >> 20) + " MiB, virtual hosts "
-                + String.join(", ", broker.settings().effectiveConfig().virtualHosts()) + ", users "
+                + String.join(", ", config.virtualHosts()) + ", users "
                 + users.stream().limit(MAX_LOGGED_USERS).collect(Collectors.joining(", "))
                 + (users.size() > MAX_LOGGED_USERS ? " and " + (users.size() - MAX_LOGGED_USERS) + " more" : "");
     }

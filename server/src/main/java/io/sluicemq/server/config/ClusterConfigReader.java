@@ -9,6 +9,7 @@ import io.sluicemq.base.option.HostPort;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.cluster.ClusterOptions;
 import io.sluicemq.cluster.ClusterOptions.NodeAddress;
+import io.sluicemq.security.HashedPassword;
 import io.sluicemq.server.config.ClusterConfigKeys.FollowerClients;
 import io.sluicemq.transport.PemFiles;
 import io.sluicemq.transport.TlsFileException;
@@ -92,6 +93,12 @@ public final class ClusterConfigReader {
     }
 
     private void checkOtherSections(ServerConfig config) {
+        for (ConfigValues user : root.list(UserConfigKeys.USERS)) {
+            if (!HashedPassword.canHash(user.get(UserConfigKeys.USER_PASSWORD))) {
+                report(user.location(UserConfigKeys.USER_PASSWORD), "users.password",
+                        "cannot be replicated: expected only characters that SASLprep (RFC 4013) allows");
+            }
+        }
         if (config.data() == null) {
             report(section.location(), "cluster", "requires a data directory: set data");
         }

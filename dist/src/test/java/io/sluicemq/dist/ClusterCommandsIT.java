@@ -1,0 +1,160 @@
+package io.sluicemq.dist;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.sluicemq.api.users.UserView;
+import io.sluicemq.server.SluiceMQ;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Operates three nodes in this JVM from the command line, from their creation to a forced recovery. */
+class ClusterCommandsIT {
+    private static final List<String> NAMES = List.of("a", "b", "c");
+    private static final String GUEST = "users:\n- {name: guest, password: guest, role: administrator}\n";
+    private static final String BOB = "- {name: bob, password: espresso}\n";
+
+    @TempDir
+    Path dir;
+
+    private final Map<String, SluiceMQ> nodes = new HashMap<>();
+    private final HttpClient http = HttpClient.newHttpClient();
+    private final StringBuilder addresses = new StringBuilder();
+
+    @BeforeEach
+    void choosePorts() throws IOException {
+        List<ServerSocket> reserved = new ArrayList<>();
+        for (String name : NAMES) {
+            addresses.append(name).append(": {host: 127.0.0.1");
+            for (String key : List.of("port", "transfer-port", "forward-port")) {
+                reserved.add(new ServerSocket(0, 1, InetAddress.getLoopbackAddress()));
+                addresses.append(", ").append(key).append(": ").append(reserved.getLast().getLocalPort());
+            }
+            addresses.append("}, ");
+        }
+        for (ServerSocket socket : reserved) {
+            socket.close();
+        }
+    }
+
+    @AfterEach
+    void stop() {
+        http.close();
+        nodes.values().forEach(SluiceMQ::close);
+    }
+
+    private Path configure(String name, String yaml) throws IOException {
+        return Files.writeString(dir.resolve(name + ".yaml"), "io-threads: 1\ncluster: {node: " + name
+                + ", election-timeout: 3s, nodes: {" + addresses + "}}\n" + yaml);
+    }
+
+    private void start(String name, String yaml) throws IOException {
+        nodes.put(name, SluiceMQ.builder().config(configure(name, yaml)).data(dir.resolve(name)).port(0).httpPort(0).start());
+    }
+
+    private String local(String node, int exitCode, String command) {
+        InProcessCli.Result result = InProcessCli.plain(
+                Stream.concat(Stream.of(command.split(" ", -1)), Stream.of("--data=" + dir.resolve(node))).toArray(String[]::new));
+        assertThat(result.code()).as(command + ": " + result).isEqualTo(exitCode);
+        return result.out() + result.err();
+    }
+
+    private String remote(String node, String command) {
+        return InProcessCli.of(nodes.get(node)).runOk(command.split(" ", -1)).out();
+    }
+
+    private String get(String node, String path) throws Exception {
+        HttpResponse<String> response = http.send(HttpRequest.newBuilder(URI.create(nodes.get(node).httpUri().orElseThrow() + path))
+                .header("Authorization", "Basic Z3Vlc3Q6Z3Vlc3Q=").build(), HttpResponse.BodyHandlers.ofString());
+        return response.statusCode() + " " + response.body();
+    }
+
+    private void awaitText(String node, String path, String text) {
+        await().atMost(Duration.ofSeconds(40)).untilAsserted(() -> assertThat(get(node, path)).contains(text));
+    }
+
+    private void awaitLeader(String leader) {
+        awaitText(leader, "/health/leader", "200 ");
+        nodes.keySet().forEach(node -> awaitText(node, "/api/vhosts", "200 "));
+    }
+
+    @Test
+    void shouldReplicateSettingsAndUsersThroughFailoverAndRecovery() throws Exception {
+        start("a", GUEST + BOB);
+        start("b", GUEST + BOB);
+        assertThat(get("a", "/health/ready")).startsWith("503").contains("unjoined");
+        assertThat(get("a", "/health/live")).startsWith("200");
+        assertThat(local("a", 0, "why")).contains("blocked by the cluster");
+        assertThat(local("a", 0, "cluster init")).contains("leader a");
+        assertThat(local("a", 1, "cluster can-stop b")).contains("Node b cannot stop");
+        start("c", "");
+        remote("a", "cluster add c");
+        assertThat(local("a", 1, "cluster add d")).contains("node d is not in cluster.nodes");
+        awaitLeader("a");
+        await().until(() -> nodes.get("c").users().find("bob").isPresent());
+        awaitText("c", "/health/ready", "200 ");
+        assertThat(get("c", "/health/leader")).startsWith("503");
+        assertThat(get("c", "/metrics")).contains("sluicemq_cluster_state{state=\"follower\"} 1").doesNotContain("sluicemq_queues");
+        assertThat(get("a", "/metrics")).contains("sluicemq_cluster_commit_duration_seconds_count", "sluicemq_queues");
+
+        remote("c", "declare vhost shop");
+        remote("c", "declare vhost old");
+        remote("c", "declare queue q --vhost shop");
+        remote("c", "declare queue q --vhost old");
+        remote("c", "delete vhost old");
+        remote("c", "limit q max-size-messages=7");
+        assertThat(local("c", 0, "user add ann --no-password")).contains("in the cluster");
+        local("b", 0, "user grant ann --vhost shop --read q");
+        assertThat(local("b", 1, "user add bob --no-password")).contains("configuration");
+        configure("c", GUEST + "address-settings: [{match: q, max-size-bytes: 5000}]");
+        assertThat(local("c", 0, "reload")).contains("changed users, address-settings");
+
+        remote("c", "cluster transfer b");
+        awaitLeader("b");
+        assertReplicatedState();
+        awaitText("b", "/api/cluster/can-stop?node=a", "true");
+        assertThat(remote("b", "cluster status")).contains("Node b: leader");
+
+        nodes.remove("a").close();
+        nodes.remove("c").close();
+        awaitText("b", "/health/ready", "no-quorum");
+        assertThat(remote("b", "why")).contains("blocked by the cluster");
+        assertThat(InProcessCli.of(nodes.get("b")).run("declare", "vhost", "late").code()).isOne();
+        assertThat(local("a", 1, "user remove ann")).contains("requires a running node");
+        assertThat(local("b", 2, "cluster force-recover --yes")).contains("stop the node first");
+        nodes.remove("b").close();
+        assertThat(local("b", 1, "cluster force-recover")).contains("Nothing was changed");
+        local("b", 0, "cluster force-recover --yes");
+        Files.writeString(dir.resolve("b/users.yaml"), "corrupt");
+        Files.writeString(dir.resolve("b/settings.json"), "corrupt");
+        start("b", GUEST + BOB);
+        awaitLeader("b");
+        assertReplicatedState();
+    }
+
+    /** Node b's own file still lists the user that a reload on another node removed. */
+    private void assertReplicatedState() throws Exception {
+        assertThat(nodes.get("b").users().list()).extracting(UserView::name).containsExactly("ann", "guest");
+        assertThat(local("b", 0, "user list")).contains("in shop:");
+        assertThat(get("b", "/api/queues/shop/q")).contains("\"max_messages\":7", "\"max_size_bytes\":5000");
+        assertThat(get("b", "/api/vhosts/old")).startsWith("404");
+        assertThat(dir.resolve("b/settings.json")).content().contains("shop");
+    }
+}

@@ -1,0 +1,39 @@
+package io.sluicemq.server.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigValues;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import tools.jackson.databind.node.ObjectNode;
+
+/** The configuration as another node of the cluster reads it. */
+class SharedConfigurationTest {
+    @Test
+    void shouldReplicateEverySharedKeyButNoPassword() throws Exception {
+        List<ConfigProblem> problems = new ArrayList<>();
+        ConfigValues own = YamlConfigReader.read(Path.of(getClass().getResource("/deprecated-keys.yaml").toURI()),
+                ServerConfigKeys.ROOT, problems);
+        ConfigKeyPath.of("users", own.location()).set(own,
+                "[{name: ann, password: espresso, permissions: [{virtual-host: /, read: ['a,b'], write: []}]}]", problems);
+        ConfigKeyPath.of("address-settings[x].max-size-bytes", own.location()).set(own, "none", problems);
+        ConfigKeyPath.of("limits.max-message-size", own.location()).set(own, "1048577", problems);
+        ServerConfig expected = ServerConfig.of(own, problems);
+        ConfigValues other = YamlConfigReader.read("limits: {heartbeat: 7s}", "other", ServerConfigKeys.ROOT, problems);
+
+        ObjectNode json = SharedConfiguration.of(own, StoredSettings.empty().configuration());
+        ServerConfig actual = SharedConfiguration.apply(json, other, ServerConfig.of(other, problems));
+
+        assertThat(json.toString()).doesNotContain("espresso").isEqualTo(SharedConfiguration.of(own, json).toString());
+        assertThat(actual.users().getFirst().hash().isHashOf("espresso")).isTrue();
+        assertThat(actual.users().getFirst().access()).isEqualTo(expected.users().getFirst().access());
+        assertThat(actual.addressSettings().rules()).hasSizeGreaterThan(1).isEqualTo(expected.addressSettings().rules());
+        assertThat(actual.addressSettings().topics()).isEqualTo(expected.addressSettings().topics());
+        assertThat(actual.virtualHostLimits()).isEqualTo(expected.virtualHostLimits());
+        assertThat(actual.limits().maxMessageSize()).isEqualTo(1_048_577);
+        assertThat(actual.limits().heartbeat()).hasSeconds(7);
+    }
+}

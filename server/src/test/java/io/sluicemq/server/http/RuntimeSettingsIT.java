@@ -1,0 +1,184 @@
+package io.sluicemq.server.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.api.users.PermissionPatterns;
+import io.sluicemq.api.users.UserChange;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.StartupException;
+import io.sluicemq.server.data.DataDirectoryBackup;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.Writer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+
+/** Virtual hosts and settings that change at run time on a single broker. */
+class RuntimeSettingsIT {
+    @TempDir
+    Path dir;
+
+    private SluiceMQ broker;
+    private HttpTestClient http;
+
+    private Path configure(String yaml) throws IOException {
+        return Files.writeString(dir.resolve("a.yaml"), "io-threads: 2\nstorage: {segment-size: 1MiB}\n" + yaml);
+    }
+
+    private void restart(String data, String yaml) throws IOException {
+        stop();
+        broker = SluiceMQ.builder().config(configure(yaml)).data(dir.resolve(data)).port(0).httpPort(0).start();
+        http = new HttpTestClient(broker);
+    }
+
+    /** An online backup has no final checkpoint, so it recovers as the broker would after a crash. */
+    private void restoreBackup(String yaml) throws IOException {
+        PrintWriter out = new PrintWriter(Writer.nullWriter());
+        assertThat(DataDirectoryBackup.run(dir.resolve("data"), dir.resolve("copy"), null, out, out)).isZero();
+        restart("copy", yaml);
+    }
+
+    @AfterEach
+    void stop() {
+        if (broker != null) {
+            http.close();
+            broker.close();
+            assertThat(broker.failedTasks()).isZero();
+        }
+    }
+
+    private Channel connect(String virtualHost) throws Exception {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setUri(broker.amqpUri("guest", "guest", virtualHost));
+        factory.setAutomaticRecoveryEnabled(false);
+        return factory.newConnection().createChannel(); // closed by the broker
+    }
+
+    private static void fill(Channel channel, String queue, int messages, Map<String, Object> arguments) throws Exception {
+        channel.queueDeclare(queue, true, false, false, arguments);
+        channel.confirmSelect();
+        for (int i = 0; i < messages; i++) {
+            channel.basicPublish("", queue, MessageProperties.PERSISTENT_BASIC, new byte[10]);
+        }
+        channel.waitForConfirmsOrDie();
+    }
+
+    private int queueLimit() {
+        return http.get("/api/queues/shop/q").json().at("/limits/max_messages").asInt(-1);
+    }
+
+    @Test
+    void shouldRecoverVirtualHostsAndOverrides() throws Exception {
+        restart("data", "");
+        assertThat(http.put("/api/vhosts/shop", "{\"tags\":\"a, b\"}").status()).isEqualTo(201);
+        assertThat(http.put("/api/vhosts/shop", "{\"description\":\"Shop\"}").status()).isEqualTo(204);
+        assertThat(http.put("/api/vhost-limits/shop/max-size-bytes", "{\"value\":100001}").status()).isEqualTo(204);
+        http.put("/api/address-settings/q", "{\"max-size-messages\":7}");
+        fill(connect("shop"), "q", 2, null);
+        fill(connect("/"), "q", 3, null);
+        assertThat(http.get("/api/vhosts/shop").json().path("used_messages").asInt()).isEqualTo(2);
+
+        restoreBackup("");
+
+        assertThat(connect("shop").messageCount("q")).isEqualTo(2);
+        assertThat(connect("/").messageCount("q")).isEqualTo(3);
+        JsonNode shop = http.get("/api/vhosts/shop").json();
+        assertThat(shop.path("metadata").toString()).isEqualTo("{\"description\":\"Shop\",\"tags\":[\"a\",\"b\"]}");
+        assertThat(shop.at("/limits/max_size_bytes").asInt()).isEqualTo(100_001);
+        assertThat(queueLimit()).isEqualTo(7);
+
+        restart("copy", "address-settings: [{match: q, max-size-messages: 8}]");
+        assertThat(queueLimit()).as("the later change wins").isEqualTo(8);
+        http.put("/api/address-settings/q", "{\"max-size-messages\":9}");
+        broker.reload();
+        assertThat(queueLimit()).isEqualTo(9);
+        assertThat(http.delete("/api/address-settings/q").status()).isEqualTo(204);
+        assertThat(http.delete("/api/address-settings/q").status()).isEqualTo(404);
+        assertThat(queueLimit()).isEqualTo(8);
+    }
+
+    @Test
+    void shouldDeleteEverythingInVirtualHostThatIsInUse() throws Exception {
+        String yaml = """
+                users: [{name: guest, password: guest, role: administrator}]
+                address-settings: [{match: q, max-size-messages: 2, address-full-policy: block, dead-letter-address: dead}]
+                """;
+        restart("data", yaml);
+        http.put("/api/vhosts/shop", null);
+        broker.users().put("ann", new UserChange(null, null, null, Map.of()), "test");
+        broker.users().grant("ann", "shop", new PermissionPatterns(List.of("#"), List.of(), List.of()), "test");
+        Channel channel = connect("shop");
+        fill(channel, "q", 2, null);
+        fill(channel, "expiring", 5, Map.of("x-message-ttl", 0, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "q"));
+        channel.exchangeDeclare("events", "topic", true);
+        channel.queueBind("q", "events", "#");
+        channel.exchangeBind("amq.fanout", "amq.topic", "#");
+        channel.queueDeclare();
+        channel.basicGet("q", false);
+        channel.basicPublish("", "q", null, new byte[1]);
+        Channel declaring = connect("shop");
+        for (int i = 0; i < 300; i++) {
+            declaring.queueDeclareNoWait("racing-" + i, true, false, false, null);
+        }
+
+        assertThat(http.delete("/api/vhosts/shop").status()).isEqualTo(204);
+
+        await().until(() -> !channel.isOpen());
+        assertThat(channel.getCloseReason()).hasMessageContaining("vhost 'shop' was deleted");
+        assertThatThrownBy(() -> connect("shop")).isInstanceOf(IOException.class);
+        assertThat(broker.users().find("ann").orElseThrow().permissions()).contains(Map.of());
+        assertThat(broker.counters().queues()).isZero();
+        await().untilAsserted(() -> assertThat(http.get("/api/overview").json().at("/memory/message_bytes").asLong()).isZero());
+        assertThat(http.delete("/api/vhosts/shop").status()).isEqualTo(404);
+
+        restoreBackup(yaml + "virtual-hosts: [/, shop]");
+        assertThat(List.of(broker.counters().queues(), broker.counters().exchanges(), broker.counters().bindings()))
+                .containsOnly(0L);
+        restart("data", yaml);
+        assertThat(http.get("/api/vhosts/shop").status()).isEqualTo(404);
+    }
+
+    @Test
+    void shouldAddButNeverDeleteVirtualHostsOnReload() throws Exception {
+        restart("data", "");
+        configure("virtual-hosts: [/, shop]\nvirtual-host-limits: [{name: shop, max-size-messages: 5}]");
+        assertThat(broker.reload().needRestart()).isEmpty();
+        fill(connect("shop"), "q", 1, null);
+        assertThat(http.delete("/api/vhosts/shop").status()).isEqualTo(409);
+
+        configure("");
+        assertThat(broker.reload().toString()).contains("virtual host shop (no longer configured");
+        restart("data", "");
+
+        assertThat(connect("shop").messageCount("q")).isOne();
+        assertThat(http.delete("/api/vhosts/shop").status()).isEqualTo(204);
+    }
+
+    @Test
+    void shouldRejectInvalidOrUnstorableChangesAndCorruptFile() throws Exception {
+        restart("data", "");
+        assertThat(http.put("/api/vhosts/" + "x".repeat(256), null).status()).isEqualTo(400);
+        assertThat(http.put("/api/vhosts/shop", "{\"tags\":[1]}").status()).isEqualTo(400);
+        assertThat(http.put("/api/address-settings/a", "{\"match\":\"b\"}").status()).isEqualTo(400);
+        assertThat(http.post("/api/cluster/init", "{}").status()).isEqualTo(404);
+        Files.createDirectories(dir.resolve("data/settings.json.new/obstacle"));
+        assertThat(http.put("/api/vhosts/shop", null).reason()).contains("cannot update");
+        assertThat(http.get("/api/vhosts").json()).hasSize(1);
+
+        for (String corrupt : List.of("", "{\"format\":1", "{\"format\":1}", "{\"format\":2}")) {
+            Files.writeString(dir.resolve("data/settings.json"), corrupt);
+            assertThatThrownBy(() -> restart("data", "")).isInstanceOf(StartupException.class).hasMessageContaining("settings.json");
+        }
+    }
+}
