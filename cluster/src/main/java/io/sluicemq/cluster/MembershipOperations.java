@@ -200,14 +200,22 @@ final class MembershipOperations {
     }
 
     private void add(RaftMember raft, String node) throws IOException {
-        NodeReport leader = local.report();
-        if (leader.memberIdOf(node).isPresent()) {
+        if (local.report().memberIdOf(node).isPresent()) {
             throw new IllegalStateException("node " + node
                     + " is already a member; if it has lost its data, run 'sluicemq cluster replace " + node + "'");
         }
         checkJoinable(node, monitor.query(node));
-        String id = new String(network.call(node, PeerRequest.JOIN, leader.encode()), UTF_8);
-        change(raft, leader.memberIds(), Stream.concat(leader.memberIds().stream(), Stream.of(id)).toList());
+        admit(raft, node, copyTo(node));
+    }
+
+    /** Returns the node's new member ID. Once the copy has begun, the node asks any leader to complete its join. */
+    private String copyTo(String node) throws IOException {
+        return new String(network.call(node, PeerRequest.JOIN, local.report().encode()), UTF_8);
+    }
+
+    private void admit(RaftMember raft, String node, String id) throws IOException {
+        List<String> members = raft.membership().memberIds();
+        change(raft, members, Stream.concat(members.stream(), Stream.of(id)).toList());
         LogEvent.CLUSTER_MEMBERSHIP_CHANGED.log(LOG, "Added node {} as member {}", node, id);
         long index = raft.membership().index();
         await(
@@ -255,13 +263,14 @@ final class MembershipOperations {
         NodeReport peer = monitor.query(node);
         checkJoinable(node, peer);
         Optional<String> id = local.report().memberIdOf(node);
+        if (id.isPresent() && !peer.joinable() && !peer.needsRebuild() && peer.memberId().equals(id.get())) {
+            throw new IllegalStateException("node " + node + " is a working member and has not lost its data");
+        }
+        String newId = copyTo(node);
         if (id.isPresent()) {
-            if (peer.votesAs(id.get())) {
-                throw new IllegalStateException("node " + node + " is a working member and has not lost its data");
-            }
             remove(raft, node);
         }
-        add(raft, node);
+        admit(raft, node, newId);
     }
 
     private void transfer(RaftMember raft, String node) throws IOException {
@@ -341,9 +350,10 @@ final class MembershipOperations {
 
     private boolean needsRebuild(String node, NodeReport peer) {
         NodeReport leader = local.report();
-        // A node whose identity file is corrupt does not know its cluster.
+        // A corrupt node that an operator has removed stays removed.
         return peer.needsRebuild()
-                && (peer.clusterId().isEmpty() ? leader.memberIdOf(node).isPresent() : !peer.isForeignTo(leader));
+                && !peer.isForeignTo(leader)
+                && (peer.state() != NodeState.FAILED || leader.memberIdOf(node).isPresent());
     }
 
     private static void await(BooleanSupplier condition, Duration timeout, String problem) {

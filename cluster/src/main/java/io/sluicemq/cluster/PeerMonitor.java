@@ -2,7 +2,7 @@ package io.sluicemq.cluster;
 
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.cluster.net.PeerConnection;
+import io.sluicemq.cluster.net.NodeConnection;
 import io.sluicemq.cluster.net.PeerNetwork;
 import io.sluicemq.cluster.net.PeerPayload;
 import io.sluicemq.cluster.net.PeerRequest;
@@ -105,7 +105,7 @@ final class PeerMonitor implements AutoCloseable {
             try {
                 while (true) {
                     long start = System.nanoTime();
-                    try (PeerConnection connection = network.connect(node, PeerRequest.STATUS)) {
+                    try (NodeConnection connection = network.connect(node, PeerRequest.STATUS)) {
                         for (; ; start = System.nanoTime()) {
                             update(start, NodeReport.decode(connection.call(PeerRequest.STATUS, new byte[0])));
                             Thread.sleep(INTERVAL);

@@ -7,7 +7,7 @@ import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.cluster.ClusterOptions.MutualTls;
 import io.sluicemq.cluster.ClusterOptions.NodeAddress;
-import io.sluicemq.cluster.net.PeerConnection;
+import io.sluicemq.cluster.net.NodeConnection;
 import io.sluicemq.cluster.net.PeerNetwork;
 import io.sluicemq.cluster.net.PeerRequest;
 import io.sluicemq.store.replica.Replica;
@@ -142,7 +142,7 @@ public final class RatisCluster implements Cluster {
             return listener.onRequest(request);
         }
         long deadline = System.nanoTime() + timeout.toNanos();
-        try (PeerConnection connection = network.connect(leader, PeerRequest.APPLICATION)) {
+        try (NodeConnection connection = network.connect(leader, PeerRequest.APPLICATION)) {
             return connection.call(PeerRequest.APPLICATION, request.length, out -> out.write(request), () -> {
                 if (!leader.equals(status().leader())) {
                     throw new IOException("node " + leader + " is no longer the leader");

@@ -2,7 +2,7 @@ package io.sluicemq.cluster;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.cluster.net.PeerConnection;
+import io.sluicemq.cluster.net.NodeConnection;
 import io.sluicemq.cluster.net.PeerHandler;
 import io.sluicemq.cluster.net.PeerNetwork;
 import io.sluicemq.cluster.net.PeerPayload;
@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 final class RemoteSnapshot implements SnapshotSource {
     private static final int MAX_READ_BYTES = 1 << 20;
 
-    private final PeerConnection connection;
+    private final NodeConnection connection;
     private final LongSupplier bytesPerSecond;
     private final StoredMembership membership;
     private final byte[] marker;

@@ -32,7 +32,7 @@ public final class PeerNetwork implements AutoCloseable {
     private final List<ServerSocket> listeners = new CopyOnWriteArrayList<>();
     private final List<Thread> acceptors = new CopyOnWriteArrayList<>();
     /** Maps each connection to the node that was dialled, or to the empty string if it was accepted. */
-    private final Map<PeerConnection, String> connections = new ConcurrentHashMap<>();
+    private final Map<NodeConnection, String> connections = new ConcurrentHashMap<>();
     /** Has two threads, so that a timeout can end a blocked keep-alive. */
     private final ScheduledExecutorService timer = Executors.newScheduledThreadPool(
             2, Thread.ofPlatform().daemon().name("cluster-timer-", 0).factory());
@@ -47,16 +47,16 @@ public final class PeerNetwork implements AutoCloseable {
     public PeerNetwork(String node, Duration timeout) {
         this.node = node;
         this.timeout = timeout;
-        everyTick(PeerConnection::tick);
-        everyTick(PeerConnection::keepAlive);
+        everyTick(NodeConnection::tick);
+        everyTick(NodeConnection::keepAlive);
     }
 
-    private void everyTick(Consumer<PeerConnection> action) {
+    private void everyTick(Consumer<NodeConnection> action) {
         Runnable task = () -> {
-            connections.keySet().removeIf(PeerConnection::isClosed);
+            connections.keySet().removeIf(NodeConnection::isClosed);
             connections.keySet().forEach(action);
         };
-        timer.scheduleWithFixedDelay(task, 0, PeerConnection.TICK_MILLIS, TimeUnit.MILLISECONDS);
+        timer.scheduleWithFixedDelay(task, 0, NodeConnection.TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /** Sets the addresses and certificates for new connections, and closes connections to changed addresses. */
@@ -89,13 +89,13 @@ public final class PeerNetwork implements AutoCloseable {
             while (!listener.isClosed()) {
                 permits.acquire();
                 try {
-                    PeerConnection connection = register(listener.accept(), "");
+                    NodeConnection connection = register(listener.accept(), "");
                     Thread.ofPlatform().daemon().name("cluster-peer").start(() -> serve(connection, handlers, permits));
                 } catch (IOException e) {
                     permits.release();
                     LOG.debug("Accepting a peer connection failed", e);
                     // The process may be out of file descriptors.
-                    Thread.sleep(PeerConnection.TICK_MILLIS);
+                    Thread.sleep(NodeConnection.TICK_MILLIS);
                 }
             }
         } catch (InterruptedException e) {
@@ -103,7 +103,7 @@ public final class PeerNetwork implements AutoCloseable {
         }
     }
 
-    private void serve(PeerConnection connection, Supplier<PeerHandler> handlers, Semaphore permits) {
+    private void serve(NodeConnection connection, Supplier<PeerHandler> handlers, Semaphore permits) {
         try (connection;
                 PeerHandler handler = handlers.get()) {
             connection.serve(node, tls, handler);
@@ -116,7 +116,7 @@ public final class PeerNetwork implements AutoCloseable {
     }
 
     /** Connects to the port of the peer that serves the given type of request. */
-    public PeerConnection connect(String peer, PeerRequest type) throws IOException {
+    public NodeConnection connect(String peer, PeerRequest type) throws IOException {
         Route route = routes.get(peer);
         if (route == null) {
             throw new IOException("node " + peer + " is not in cluster.nodes on node " + node);
@@ -127,20 +127,20 @@ public final class PeerNetwork implements AutoCloseable {
                     default -> route.transferPort();
                 };
         // Ratis stops its threads by interrupting them, which only the socket of a channel notices.
-        PeerConnection connection = register(SocketChannel.open().socket(), peer);
+        NodeConnection connection = register(SocketChannel.open().socket(), peer);
         connection.connect(peer, route.host(), port, tls);
         return connection;
     }
 
     /** Sends one request on a new connection, at most once. */
     public byte[] call(String peer, PeerRequest type, byte[] payload) throws IOException {
-        try (PeerConnection connection = connect(peer, type)) {
+        try (NodeConnection connection = connect(peer, type)) {
             return connection.call(type, payload);
         }
     }
 
-    private PeerConnection register(Socket socket, String peer) {
-        var connection = new PeerConnection(socket, timeout);
+    private NodeConnection register(Socket socket, String peer) {
+        var connection = new NodeConnection(socket, timeout);
         connections.put(connection, peer);
         if (timer.isShutdown()) {
             connection.close();
@@ -152,7 +152,7 @@ public final class PeerNetwork implements AutoCloseable {
     @Override
     public void close() {
         timer.shutdown();
-        connections.keySet().forEach(PeerConnection::close);
+        connections.keySet().forEach(NodeConnection::close);
         try {
             for (ServerSocket listener : listeners) {
                 listener.close();

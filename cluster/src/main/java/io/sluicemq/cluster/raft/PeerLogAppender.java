@@ -1,6 +1,6 @@
 package io.sluicemq.cluster.raft;
 
-import io.sluicemq.cluster.net.PeerConnection;
+import io.sluicemq.cluster.net.NodeConnection;
 import io.sluicemq.cluster.net.PeerNetwork;
 import io.sluicemq.cluster.net.PeerPayload;
 import io.sluicemq.cluster.net.PeerRequest;
@@ -54,7 +54,7 @@ final class PeerLogAppender extends LogAppenderBase {
         String node = MemberIdentity.nodeOf(getFollowerId().toString());
         while (isRunning()) {
             wakeUps.drainPermits();
-            try (PeerConnection connection = network.connect(node, PeerRequest.APPEND_ENTRIES)) {
+            try (NodeConnection connection = network.connect(node, PeerRequest.APPEND_ENTRIES)) {
                 replicate(connection);
             } catch (IOException | RuntimeException e) {
                 LOGGER.debug("Replication to {} failed", node, e);
@@ -73,7 +73,7 @@ final class PeerLogAppender extends LogAppenderBase {
         }
     }
 
-    private void replicate(PeerConnection connection) throws IOException, InterruptedException {
+    private void replicate(NodeConnection connection) throws IOException, InterruptedException {
         while (isRunning()) {
             wakeUps.drainPermits();
             TermIndex logStart = shouldNotifyToInstallSnapshot();
@@ -88,7 +88,7 @@ final class PeerLogAppender extends LogAppenderBase {
         }
     }
 
-    private void requestCatchUp(PeerConnection connection, TermIndex required)
+    private void requestCatchUp(NodeConnection connection, TermIndex required)
             throws IOException, InterruptedException {
         byte[] request = newInstallSnapshotNotificationRequest(required).toByteArray();
         long applied = PeerPayload.decode(connection.call(PeerRequest.CATCH_UP, request)).readLong();
@@ -104,9 +104,11 @@ final class PeerLogAppender extends LogAppenderBase {
         getFollower().setAttemptedToInstallSnapshot();
     }
 
-    private void append(PeerConnection connection) throws IOException {
+    private void append(NodeConnection connection) throws IOException {
         AppendEntriesRequestProto request = newAppendEntriesRequest(CallId.getAndIncrement(), false);
-        if (request == null) {
+        // Ratis builds the request without a lock. If the term ended meanwhile, the request could combine this
+        // leader's entries with the next leader's commit index.
+        if (request == null || request.getLeaderTerm() != getServer().getInfo().getCurrentTerm()) {
             return;
         }
         FollowerInfo follower = getFollower();

@@ -8,6 +8,8 @@ import io.sluicemq.store.replica.Replica;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -31,6 +33,7 @@ final class ReplicaStateMachine extends BaseStateMachine {
     private final HighWaterMark highWater;
     private final RaftEvents events;
     private volatile StoredMembership membership;
+    private volatile @Nullable Path openSegment;
 
     ReplicaStateMachine(
             Replica replica,
@@ -91,8 +94,24 @@ final class ReplicaStateMachine extends BaseStateMachine {
         }
     }
 
+    /** Precedes each sync of the log. Ratis does not sync the directory when it starts a segment. */
+    @Override
+    public CompletableFuture<Void> flush(long index) {
+        Path known = openSegment;
+        try {
+            // A segment is renamed when it is closed.
+            if (known == null || !Files.exists(known)) {
+                openSegment = directory.syncNewestSegmentName();
+            }
+        } catch (IOException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+        return super.flush(index);
+    }
+
     @Override
     public CompletableFuture<Void> truncate(long firstRemovedIndex) {
+        openSegment = null;
         try {
             highWater.lower(firstRemovedIndex - 1);
         } catch (IOException e) {

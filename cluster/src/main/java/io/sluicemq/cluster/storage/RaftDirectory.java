@@ -59,6 +59,13 @@ public final class RaftDirectory {
         ChecksummedFile.write(membershipFile, membership.encode());
     }
 
+    /** Makes the name of the newest segment durable and returns its path. */
+    public Path syncNewestSegmentName() throws IOException {
+        Path newest = RaftSegmentFile.list(current).getLast().path();
+        ChecksummedFile.sync(current);
+        return newest;
+    }
+
     public HighWaterMark openHighWaterMark() throws IOException {
         return new HighWaterMark(highWaterFile, current);
     }

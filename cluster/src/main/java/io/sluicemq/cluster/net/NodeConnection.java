@@ -31,10 +31,10 @@ import org.slf4j.LoggerFactory;
  * 32-bit length and the payload. A server sends keep-alive frames while it handles a request, so one short timeout
  * detects a dead peer however long the request takes.
  */
-public final class PeerConnection implements AutoCloseable {
+public final class NodeConnection implements AutoCloseable {
     static final int TICK_MILLIS = 100;
 
-    private static final Logger LOG = LoggerFactory.getLogger(PeerConnection.class);
+    private static final Logger LOG = LoggerFactory.getLogger(NodeConnection.class);
     /** "SMQ" and the protocol version. */
     private static final int PROTOCOL_HEADER = 0x534d5101;
 
@@ -59,7 +59,7 @@ public final class PeerConnection implements AutoCloseable {
     private DataOutputStream out = new DataOutputStream(OutputStream.nullOutputStream());
     private boolean handling;
 
-    PeerConnection(Socket socket, Duration timeout) {
+    NodeConnection(Socket socket, Duration timeout) {
         this.socket = socket;
         this.timeoutTicks = (int) (timeout.toMillis() / TICK_MILLIS);
         this.remainingTicks = new AtomicInteger(timeoutTicks);
