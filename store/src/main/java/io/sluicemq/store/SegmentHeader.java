@@ -5,7 +5,9 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.util.HexFormat;
 import java.util.UUID;
+import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
 
 /**
@@ -32,14 +34,15 @@ record SegmentHeader(long start, UUID journalId) {
     private static final byte[] MAGIC = "SLUICLOG".getBytes(StandardCharsets.US_ASCII);
     private static final int CRC_AT = 40;
     private static final String SUFFIX = ".log";
+    private static final Pattern NAME = Pattern.compile("[0-7][0-9a-f]{15}\\.log");
 
     static String fileName(long start) {
-        return String.format("%016x", start) + SUFFIX;
+        return HexFormat.of().toHexDigits(start) + SUFFIX;
     }
 
     /** Parses the start position from a file name; returns -1 if it is not a segment name. */
     static long startOf(String fileName) {
-        if (!fileName.matches("[0-7][0-9a-f]{15}\\.log")) {
+        if (!NAME.matcher(fileName).matches()) {
             return -1;
         }
         return Long.parseLong(fileName.substring(0, 16), 16);

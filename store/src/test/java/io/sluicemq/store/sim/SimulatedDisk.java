@@ -47,6 +47,7 @@ public final class SimulatedDisk implements Disk {
     private long failWriteAt = Long.MAX_VALUE;
     private boolean failReads;
     private boolean corruptNextRead;
+    private volatile boolean replicated;
     private int epoch;
 
     /** The visible and the durable contents of a file. */
@@ -57,6 +58,21 @@ public final class SimulatedDisk implements Disk {
     }
 
     private record Write(int offset, byte[] bytes) {}
+
+    /** Makes the broker behave as the leader of a cluster. */
+    public void setReplicated() {
+        replicated = true;
+    }
+
+    @Override
+    public boolean isReplicated() {
+        return replicated;
+    }
+
+    @Override
+    public synchronized boolean exists(String name) {
+        return files.containsKey(name);
+    }
 
     /** Sets the total disk size. */
     public synchronized void setCapacityBytes(long bytes) {

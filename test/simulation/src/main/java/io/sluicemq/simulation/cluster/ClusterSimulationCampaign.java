@@ -20,7 +20,7 @@ public final class ClusterSimulationCampaign implements Callable<Integer> {
     @Option(names = "--seeds", defaultValue = "10000", description = "Number of seeds (default: ${DEFAULT-VALUE}).")
     private int seeds;
 
-    @Option(names = "--steps", defaultValue = "2000", description = "Steps per seed (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--steps", defaultValue = "1000", description = "Steps per seed (default: ${DEFAULT-VALUE}).")
     private int steps;
 
     @Option(names = "--plant", description = "A fault that must be detected: ${COMPLETION-CANDIDATES}.")

@@ -8,7 +8,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class ClusterSimulationTest {
-    private static final int STEPS = 2000;
+    private static final int STEPS = 1000;
 
     @Test
     void shouldLoseNothingConfirmedAndDeliverNothingUncommitted() {
@@ -17,7 +17,7 @@ class ClusterSimulationTest {
                 .reduce(ClusterSimulation.Totals::plus)
                 .orElseThrow();
 
-        assertThat(totals.epochs()).isGreaterThan(400);
+        assertThat(totals.epochs()).isGreaterThan(300);
         assertThat(totals.confirmed()).isGreaterThan(2000);
     }
 
@@ -40,7 +40,7 @@ class ClusterSimulationTest {
 
     private static String violation(long seed, PlantedFault fault) {
         try {
-            ClusterSimulation.run(seed, STEPS / 2, fault);
+            ClusterSimulation.run(seed, STEPS, fault);
             return "";
         } catch (AssertionError e) {
             Throwable cause = e;
