@@ -3,7 +3,6 @@ package io.sluicemq.store.replica;
 import io.sluicemq.base.Histogram;
 import io.sluicemq.store.JournalWorkerScheduler;
 import io.sluicemq.store.disk.Disk;
-import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.concurrent.CompletableFuture;
@@ -33,10 +32,10 @@ final class LeaderEpoch implements Epoch {
             ConsensusLog log,
             JournalWorkerScheduler workers,
             ReplicaDirectory directory,
-            Consumer<IOException> onCorrupt) {
+            Consumer<String> verifier) {
         this.log = log;
         this.workers = workers;
-        this.disk = new ReplicatedDisk(this, log, directory, onCorrupt);
+        this.disk = new ReplicatedDisk(this, log, directory, verifier);
     }
 
     void begin() {

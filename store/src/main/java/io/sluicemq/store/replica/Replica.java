@@ -230,7 +230,7 @@ public final class Replica implements AutoCloseable {
      * entries, or fails with {@link EpochEndedException}.
      */
     public CompletableFuture<Epoch> beginEpoch(ConsensusLog log) {
-        LeaderEpoch next = new LeaderEpoch(log, workers, directory, this::fail);
+        LeaderEpoch next = new LeaderEpoch(log, workers, directory, this::verify);
         if (epoch.getAndSet(next) instanceof LeaderEpoch previous) {
             previous.end("a new epoch is beginning");
         }

@@ -159,6 +159,10 @@ final class ReplicaDirectory {
         return List.copyOf(files.values());
     }
 
+    synchronized boolean isImmutable(String name, long offset) {
+        return files.get(name) instanceof ReplicaFile file && !file.isWritableAt(offset);
+    }
+
     synchronized boolean contains(String name) {
         return files.containsKey(name);
     }

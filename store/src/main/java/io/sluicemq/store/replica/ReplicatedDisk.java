@@ -21,13 +21,14 @@ final class ReplicatedDisk implements Disk {
     private final LeaderEpoch epoch;
     private final ConsensusLog log;
     private final ReplicaDirectory directory;
-    private final Consumer<IOException> onCorrupt;
+    /** Checks the named file and stops the replica if it is corrupt. */
+    private final Consumer<String> verifier;
 
-    ReplicatedDisk(LeaderEpoch epoch, ConsensusLog log, ReplicaDirectory directory, Consumer<IOException> onCorrupt) {
+    ReplicatedDisk(LeaderEpoch epoch, ConsensusLog log, ReplicaDirectory directory, Consumer<String> verifier) {
         this.epoch = epoch;
         this.log = log;
         this.directory = directory;
-        this.onCorrupt = onCorrupt;
+        this.verifier = verifier;
     }
 
     private void commit(ReplicaEntry.Kind kind, String name, long offset, ByteBuffer payload) throws IOException {
@@ -63,7 +64,7 @@ final class ReplicatedDisk implements Disk {
         try {
             return directory.openReadOnly(name);
         } catch (CorruptReplicaException e) {
-            onCorrupt.accept(e);
+            verifier.accept(name);
             throw e;
         }
     }
@@ -110,6 +111,7 @@ final class ReplicatedDisk implements Disk {
 
         @Override
         public void write(ByteBuffer source, long offset) throws IOException {
+            checkAppends(offset);
             ArrayDeque<CompletableFuture<Void>> parts = new ArrayDeque<>(MAX_ENTRIES_IN_FLIGHT);
             int partBytes = log.maxWriteBytes();
             long at = offset;
@@ -125,6 +127,14 @@ final class ReplicatedDisk implements Disk {
             source.position(source.limit());
         }
 
+        /** Recovery mistakes corruption of the last records for a torn tail; the other nodes must keep them. */
+        private void checkAppends(long offset) {
+            if (directory.isImmutable(name, offset) && epoch.isActive()) {
+                verifier.accept(name);
+                epoch.end("committed data was lost at offset " + offset + " of " + name);
+            }
+        }
+
         @Override
         public int read(ByteBuffer target, long offset) throws IOException {
             try (DiskFile file = openReadOnly(name)) {
@@ -134,6 +144,7 @@ final class ReplicatedDisk implements Disk {
 
         @Override
         public void allocateZeros(long offset, long lengthBytes) throws IOException {
+            checkAppends(offset);
             commit(ReplicaEntry.Kind.ZERO, name, offset, ByteBuffer.allocate(Long.BYTES).putLong(0, lengthBytes));
         }
 

@@ -189,6 +189,19 @@ class ReplicaTest {
     }
 
     @Test
+    void shouldNotReplicateTheTruncationOfLocallyCorruptData() throws IOException {
+        writeFile(100);
+        damage(node.files, FILE, "flip");
+        epoch.ended().thenRun(epoch::close);
+        int entries = log.size();
+
+        assertThatThrownBy(() -> epoch.disk().open(FILE).allocateZeros(50, 50)).isInstanceOf(EpochEndedException.class);
+
+        assertThat(log).hasSize(entries);
+        assertThat(node.failure).isInstanceOf(CorruptReplicaException.class);
+    }
+
+    @Test
     void shouldResumeADownloadOfAFileThatTheSourceHasDeleted() throws IOException {
         byte[] content = writeFile(1200 << 10);
         epoch.putDocument("users", new byte[1]);

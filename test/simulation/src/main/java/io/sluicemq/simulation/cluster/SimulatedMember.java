@@ -116,7 +116,7 @@ final class SimulatedMember implements ReplicaListener {
         return epoch != null && epoch.isDone() && !epoch.isCompletedExceptionally();
     }
 
-    boolean isDeposed() {
+    private boolean isDeposed() {
         return epochTerm != log.term
                 || epoch.isCompletedExceptionally()
                 || hasBegun() && epoch.join().ended().isDone();
@@ -126,6 +126,8 @@ final class SimulatedMember implements ReplicaListener {
         replica.endEpoch("demoted");
         if (hasBegun()) {
             epoch.join().close();
+            String reason = epoch.join().ended().join();
+            ClusterHistory.check(!reason.startsWith("committed data was lost"), reason, "member " + id);
         }
         epoch = null;
         engine = null;

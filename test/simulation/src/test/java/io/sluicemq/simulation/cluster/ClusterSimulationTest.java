@@ -30,11 +30,11 @@ class ClusterSimulationTest {
     @ParameterizedTest
     @CsvSource({
         "EARLY_CONFIRM, confirmed but lost",
-        "NO_APPLY_RULE, confirmed but lost",
+        "NO_APPLY_RULE, committed data was lost",
         "EARLY_DELIVERY, delivered but uncommitted"
     })
     void shouldDetectAPlantedFault(PlantedFault fault, String violation) {
-        assertThat(LongStream.range(0, 2000).filter(seed -> violation(seed, fault).startsWith(violation)).findFirst())
+        assertThat(LongStream.range(0, 200).filter(seed -> violation(seed, fault).startsWith(violation)).findFirst())
                 .isPresent();
     }
 
