@@ -44,6 +44,11 @@ public interface BrokerSession extends TopologyOperations, ProducerOperations, C
      */
     Transaction beginTransaction(Consumer<String> onTimeout);
 
+    /** Opens a session for distributed transactions. */
+    default XaSession openXa() {
+        throw new UnsupportedOperationException("XA");
+    }
+
     /**
      * Closes the session and deletes its exclusive queues. Cancel all consumers and settle all deliveries first. The
      * callback runs once the effects are visible to other clients.
