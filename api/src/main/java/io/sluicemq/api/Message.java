@@ -58,6 +58,7 @@ public sealed class Message {
     private long notBeforeMillis;
     private long publishedMillis;
     private @Nullable String group;
+    private @Nullable DuplicateId duplicateId;
 
     /**
      * Creates a message. The header and body arrays are not copied and must not be modified.
@@ -173,6 +174,17 @@ public sealed class Message {
     /** Returns the message group, or null. All messages of a group go to one consumer, in order. */
     public @Nullable String group() {
         return group;
+    }
+
+    /** Makes the broker discard this message, and confirm it, if its address recently accepted the same ID. */
+    public Message duplicateId(@Nullable DuplicateId id) {
+        duplicateId = id;
+        return this;
+    }
+
+    /** Returns the duplicate ID, or null. The broker clears it before it passes the message to queues. */
+    public @Nullable DuplicateId duplicateId() {
+        return duplicateId;
     }
 
     public MessageFormat format() {
