@@ -23,12 +23,12 @@ clean_up() {
 }
 trap clean_up EXIT
 
-# start NAME [OPTION...]: starts the broker of NAME.yaml and waits until it is ready.
+# start NAME [OPTION...]: starts the broker of NAME.yaml, or of $config.yaml if set, and waits until it is ready.
 start() {
     local name=$1
     shift
     echo "Starting broker $name"
-    "$sluicemq" serve --config "$example/$name.yaml" --data "$work/$name" --port 0 --set http.port=0 "$@" \
+    "$sluicemq" serve --config "$example/${config:-$name}.yaml" --data "$work/$name" --port 0 --set http.port=0 "$@" \
         > "$work/$name.log" 2>&1 &
     brokers="$! $brokers"
     until grep -qs '^SluiceMQ ready' "$work/$name.log"; do

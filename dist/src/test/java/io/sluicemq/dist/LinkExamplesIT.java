@@ -25,6 +25,11 @@ class LinkExamplesIT {
         assertThat(run("federation")).containsSubsequence("Received 10 messages.", "with-a", "Received 190 messages.");
     }
 
+    @Test
+    void shouldRunTheClusterExample() throws Exception {
+        assertThat(run("cluster")).containsSubsequence("Kill a.", "unreachable", "Received 100 messages.");
+    }
+
     private String run(String example) throws Exception {
         assumeTrue(ScriptRunner.succeeds("bash", "--version"), "Missing prerequisite: bash (Debian package bash)");
         Path script = TestInstallation.get().home().resolve("examples/" + example + "/run");
