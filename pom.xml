@@ -19,6 +19,7 @@
     <module>broker</module>
     <module>protocol/common</module>
     <module>protocol/amqp091</module>
+    <module>protocol/core</module>
     <module>protocol/amqp010</module>
     <module>protocol/amqp10</module>
     <module>security</module>
@@ -280,6 +281,11 @@
       <dependency>
         <groupId>io.sluicemq</groupId>
         <artifactId>sluicemq-protocol-amqp091</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.sluicemq</groupId>
+        <artifactId>sluicemq-protocol-core</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -48,6 +48,10 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-protocol-core</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-protocol-amqp010</artifactId>
     </dependency>
     <dependency>

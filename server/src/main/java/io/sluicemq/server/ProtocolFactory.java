@@ -15,6 +15,7 @@ import io.sluicemq.protocol.amqp10.bridge.BrokerLinkEngine;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolProvider;
 import io.sluicemq.protocol.common.ProtocolSettings;
+import io.sluicemq.protocol.core.CoreProvider;
 import io.sluicemq.selector.InvalidSelectorException;
 import io.sluicemq.selector.SelectorCompiler;
 import io.sluicemq.server.config.LimitsConfig;
@@ -31,7 +32,7 @@ final class ProtocolFactory {
 
     /** @param virtualHosts a live, thread-safe view */
     ProtocolFactory(ServerConfig config, Set<String> virtualHosts, Supplier<BrokerLinkEngine> links) {
-        providers = List.of(new Amqp091Provider(), new Amqp10Provider(links), new Amqp010Provider());
+        providers = List.of(new Amqp091Provider(), new Amqp10Provider(links), new Amqp010Provider(), new CoreProvider());
         settings = settingsOf(config, virtualHosts);
     }
 
