@@ -14,6 +14,8 @@
     <!-- Password hashing and TLS need the optimizing compiler. -->
     <test.jit>${test.jit.optimizing}</test.jit>
     <integration.forks>2</integration.forks>
+    <artemis.version>2.57.0</artemis.version>
+    <hornetq.version>2.4.7.Final</hornetq.version>
     <qpid-client.version>6.4.0</qpid-client.version>
     <geronimo-jms.version>1.1.1</geronimo-jms.version>
     <!-- Tests run against this broker instead of an embedded one, if set. -->
@@ -83,6 +85,12 @@
       <version>${geronimo-jms.version}</version>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>org.apache.artemis</groupId>
+      <artifactId>artemis-jakarta-client</artifactId>
+      <version>${artemis.version}</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
   <build>
     <plugins>
@@ -94,6 +102,60 @@
             <interop.uri>${interop.uri}</interop.uri>
           </systemPropertyVariables>
         </configuration>
+      </plugin>
+      <plugin>
+        <!-- Clients that need their own class loader; see ClientClassLoader. -->
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-dependency-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>copy-hornetq-client</id>
+            <goals>
+              <goal>copy</goal>
+            </goals>
+            <phase>process-test-resources</phase>
+            <configuration>
+              <outputDirectory>${project.build.directory}/clients/hornetq</outputDirectory>
+              <artifactItems>
+                <artifactItem>
+                  <groupId>org.hornetq</groupId>
+                  <artifactId>hornetq-jms-client</artifactId>
+                  <version>${hornetq.version}</version>
+                </artifactItem>
+                <artifactItem>
+                  <groupId>org.hornetq</groupId>
+                  <artifactId>hornetq-core-client</artifactId>
+                  <version>${hornetq.version}</version>
+                </artifactItem>
+                <artifactItem>
+                  <groupId>org.hornetq</groupId>
+                  <artifactId>hornetq-commons</artifactId>
+                  <version>${hornetq.version}</version>
+                </artifactItem>
+                <artifactItem>
+                  <groupId>org.hornetq</groupId>
+                  <artifactId>hornetq-journal</artifactId>
+                  <version>${hornetq.version}</version>
+                </artifactItem>
+                <artifactItem>
+                  <groupId>io.netty</groupId>
+                  <artifactId>netty-all</artifactId>
+                  <version>4.0.13.Final</version>
+                </artifactItem>
+                <artifactItem>
+                  <groupId>org.jboss.logging</groupId>
+                  <artifactId>jboss-logging</artifactId>
+                  <version>3.1.0.GA</version>
+                </artifactItem>
+                <artifactItem>
+                  <groupId>org.jboss.spec.javax.jms</groupId>
+                  <artifactId>jboss-jms-api_2.0_spec</artifactId>
+                  <version>1.0.0.Final</version>
+                </artifactItem>
+              </artifactItems>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
     </plugins>
   </build>

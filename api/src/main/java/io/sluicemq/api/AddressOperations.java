@@ -2,6 +2,7 @@ package io.sluicemq.api;
 
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +32,12 @@ public interface AddressOperations {
 
     /** Returns whether the queue exists, even if another connection has locked it. */
     boolean queueExists(String name);
+
+    /** Returns a queue's declaration, or null if the queue does not exist. */
+    @Nullable QueueSpec queueSpec(String name);
+
+    /** Returns the queues that receive a topic's messages, regardless of their selectors. */
+    List<QueueSpec> subscribers(String topic);
 
     /**
      * Parses {@code address::queue}. Returns null for any other name, and if a destination has the literal name.

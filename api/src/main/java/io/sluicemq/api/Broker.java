@@ -17,6 +17,11 @@ public interface Broker {
     /** Returns the event loop that owns state shared by all connections of a protocol. It never changes. */
     Loop homeLoop();
 
+    /** Returns the ID by which clients recognise this broker, also after a restart; empty if it serves no clients. */
+    default String nodeId() {
+        return "";
+    }
+
     /** Adjusts the counts of suspended links and their deliveries by the given deltas. Call on {@link #homeLoop}. */
     void onSuspendedLinksChanged(int links, int deliveries);
 

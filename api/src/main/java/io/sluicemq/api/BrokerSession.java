@@ -21,6 +21,15 @@ public interface BrokerSession extends TopologyOperations, ProducerOperations, C
     String virtualHost();
 
     /**
+     * Claims exclusive use of a client ID for a session that connected without one. Fails with
+     * {@link BrokerError.IdentityInUse}. Do not close the session while the request is pending.
+     */
+    void claimClientId(String clientId, Callback<@Nullable Void> callback);
+
+    /** Releases the session's client ID, if it has one. Closing the session does so too. */
+    void releaseClientId(Callback<@Nullable Void> callback);
+
+    /**
      * Counts a new channel (AMQP 1.0 session) against the limits. Report its closing with {@link #onChannelsChanged}.
      *
      * @return the error if the channel is not allowed, otherwise null

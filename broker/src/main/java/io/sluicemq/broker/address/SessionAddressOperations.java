@@ -12,11 +12,13 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;
 import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 
 /** Changes the topology only through its session, which authorizes each step. */
@@ -30,9 +32,13 @@ public final class SessionAddressOperations implements AddressOperations {
 
     private final TopologyOperations session;
     private final VirtualHost host;
+    /** Returns the targets of an exchange and a routing key. */
+    private final BiFunction<String, String, QueueProxy[]> router;
+
     private final Set<String> temporaryTopics = new HashSet<>(0);
 
-    public SessionAddressOperations(TopologyOperations session, VirtualHost host) {
+    public SessionAddressOperations(TopologyOperations session, VirtualHost host, BiFunction<String, String, QueueProxy[]> router) {
+        this.router = router;
         this.session = session;
         this.host = host;
     }
@@ -186,5 +192,18 @@ public final class SessionAddressOperations implements AddressOperations {
     @Override
     public boolean isRemote(String name) {
         return host.replyRoutes().find(name) != null;
+    }
+
+    @Override
+    public QueueSpec queueSpec(String name) {
+        QueueProxy found = host.table().queue(name);
+        return found == null ? null : found.queue().spec();
+    }
+
+    @Override
+    public List<QueueSpec> subscribers(String topic) {
+        TopicRoute route = topic(topic);
+        QueueProxy[] targets = router.apply(route.exchange(), route.routingKey() == null ? "" : route.routingKey());
+        return Arrays.stream(targets).map(target -> target.queue().spec()).toList();
     }
 }

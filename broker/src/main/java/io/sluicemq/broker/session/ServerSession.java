@@ -95,6 +95,7 @@ public final class ServerSession
     private final Authorizer authorizer;
     private final OutputStallDetector stallDetector;
     private final SessionAddressOperations addresses;
+    private String clientId;
     private boolean usesNoLocal;
     private final SessionAlarmState alarm;
     private boolean closed;
@@ -106,6 +107,7 @@ public final class ServerSession
 
     ServerSession(SessionSpec spec, VirtualHost host, SessionRegistry registry, SessionBudget budget) {
         this.spec = spec;
+        this.clientId = spec.identity();
         this.host = host;
         this.context = registry.context;
         this.registry = registry;
@@ -120,7 +122,8 @@ public final class ServerSession
         this.publisher = new PublishHandler(context, admission);
         this.alarm = new SessionAlarmState(context, spec.listener());
         this.stallDetector = new OutputStallDetector(this, spec.listener());
-        this.addresses = new SessionAddressOperations(this, host);
+        this.addresses = new SessionAddressOperations(
+                this, host, (exchange, key) -> routeFor(CreditReservation.probe(exchange, key)).targets());
         this.authorizer = new Authorizer(spec.user(), host, context.metrics, this);
     }
 
@@ -611,7 +614,7 @@ public final class ServerSession
         }
         if (size > 0 && lastRoute.isSelective()) {
             budget.chargeWork(lastRoute.filterCost(message));
-            lastRoute = lastRoute.forMessage(message, spec.identity());
+            lastRoute = lastRoute.forMessage(message, clientId);
             size = lastRoute.size();
         }
         if (size > 1) {
@@ -981,10 +984,30 @@ public final class ServerSession
         spec.user().usage().channels().release(openChannels);
         spec.user().usage().connections().release(1);
         host.usage().connections().release(1);
-        if (spec.identity().isEmpty()) {
+        releaseClientId(callback);
+    }
+
+    @Override
+    public void claimClientId(String id, Callback<Void> callback) {
+        if (id.isEmpty() || !clientId.isEmpty()) {
+            callback.onFailure(new BrokerError.IdentityInUse(clientId, host.name()));
+            return;
+        }
+        clientId = id;
+        host.acquireClientId(context.loop, id, true, crossLoop(Callback.of(callback::onSuccess, error -> {
+            clientId = "";
+            callback.onFailure(error);
+        })));
+    }
+
+    @Override
+    public void releaseClientId(Callback<Void> callback) {
+        String released = clientId;
+        clientId = "";
+        if (released.isEmpty()) {
             callback.onSuccess(null);
         } else {
-            host.releaseClientId(context.loop, spec.identity(), crossLoop(callback));
+            host.releaseClientId(context.loop, released, crossLoop(callback));
         }
     }
 
@@ -1026,7 +1049,7 @@ public final class ServerSession
         return admin
                 ? null
                 : new ConnectionView(
-                        spec.name(), host.name(), user(), spec.protocol(), spec.product(), spec.identity(),
+                        spec.name(), host.name(), user(), spec.protocol(), spec.product(), clientId,
                         connectedMillis, context.loop.index(), consumers.size(), spec.listener().details());
     }
 
@@ -1034,7 +1057,7 @@ public final class ServerSession
     public String description() {
         return spec.name() + " (user " + spec.user().name() + ", " + spec.protocol()
                 + (spec.product().isEmpty() ? "" : ", " + spec.product())
-                + (spec.identity().isEmpty() ? "" : ", container " + spec.identity()) + ")";
+                + (clientId.isEmpty() ? "" : ", container " + clientId) + ")";
     }
 
     @Override

@@ -637,4 +637,14 @@ final class StubBrokerSession implements Broker, BrokerSession {
         enqueue(new Close(), reply);
         closed = true;
     }
+
+    @Override
+    public void claimClientId(String clientId, Callback<Void> callback) {
+        throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public void releaseClientId(Callback<Void> callback) {
+        throw new UnsupportedOperationException();
+    }
 }

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.core;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.DuplicateId;
 import io.sluicemq.protocol.common.ClientError;
 
 /** The content of an exception packet. Both dialects know all of these codes. */
@@ -13,6 +14,7 @@ record CoreError(int code, String text) {
     static final int ILLEGAL_STATE = 104;
     static final int SECURITY = 105;
     static final int ROLLED_BACK = 111;
+    static final int DUPLICATE_ID_REJECTED = 113;
     static final int DUPLICATE_METADATA = 114;
     static final int ADDRESS_FULL = 210;
 
@@ -22,6 +24,7 @@ record CoreError(int code, String text) {
             case BrokerError.Inequivalent _ -> QUEUE_EXISTS;
             case BrokerError.AccessRefused _, BrokerError.LoginRefused _ -> SECURITY;
             case BrokerError.IdentityInUse _ -> DUPLICATE_METADATA;
+            case BrokerError.InvalidArgument e when e.argument().equals(DuplicateId.HEADER) -> DUPLICATE_ID_REJECTED;
             case BrokerError.AddressFull _ -> ADDRESS_FULL;
             case BrokerError.Unavailable _ -> INTERNAL_ERROR;
             default -> ILLEGAL_STATE;

@@ -162,13 +162,13 @@ final class CoreNames {
         return subscribers(address).stream().filter(queue -> queue.arguments().containsKey(CoreQueueRequest.ANYCAST)).toList();
     }
 
-    /** Gives a temporary reply topic its full name if other protocols and brokers cannot derive that. */
+    /** Adds {@link CoreHeader#REPLY_TOPIC} where it is needed. */
     IncomingCoreMessage qualifyReplyTo(IncomingCoreMessage message) {
         if (message.header().property(CoreHeader.REPLY_TO) instanceof String address
                 && CoreDialect.ARTEMIS.parse(address) instanceof JmsDestination to
-                && !resolver.brokerName(to).endsWith(to.name())) {
-            String full = CoreDialect.ARTEMIS.prefixed(new JmsDestination(resolver.brokerName(to), true, true));
-            return new IncomingCoreMessage(message.address(), message.header().withProperty(CoreHeader.REPLY_TO, full), message.body());
+                && !resolver.brokerName(to).equals(to.name())) {
+            String full = resolver.brokerName(to);
+            return new IncomingCoreMessage(message.address(), message.header().withProperty(CoreHeader.REPLY_TOPIC, full), message.body());
         }
         return message;
     }

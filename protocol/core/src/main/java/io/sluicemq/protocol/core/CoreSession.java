@@ -116,7 +116,7 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
                     PacketType.CREATE_SHARED_QUEUE_V2 -> topology.createQueue(new CoreQueueRequest(type, in));
             case PacketType.DELETE_QUEUE -> topology.deleteQueue(in.name());
             case PacketType.ADD_METADATA -> addMetadata(in);
-            case PacketType.ADD_UNIQUE_METADATA -> claimClientId(in.string(), in.string());
+            case PacketType.ADD_UNIQUE_METADATA -> claimClientId(in.string(), PacketReader.checkName(in.string()));
             case PacketType.CLOSE -> close();
             default -> fail(UNCORRELATED, CoreError.unsupported("Core packet type " + type));
         }

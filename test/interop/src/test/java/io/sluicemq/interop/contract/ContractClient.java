@@ -6,6 +6,8 @@ import java.util.stream.Stream;
 enum ContractClient {
     RABBITMQ("RabbitMQ Java, AMQP 0-9-1", new RabbitMqContractDriver()),
     QPID_JMS("Qpid JMS, AMQP 1.0", new QpidJmsContractDriver()),
+    ARTEMIS("Artemis JMS, Core", new CoreContractDriver(CoreClient.ARTEMIS)),
+    HORNETQ("HornetQ JMS, Core", new CoreContractDriver(CoreClient.HORNETQ)),
     QPID_0_8("Qpid JMS 0-x, AMQP 0-8", new LegacyQpidContractDriver("0-8")),
     QPID_0_9("Qpid JMS 0-x, AMQP 0-9", new LegacyQpidContractDriver("0-9")),
     QPID_0_9_1("Qpid JMS 0-x, AMQP 0-9-1", new LegacyQpidContractDriver("0-91")),

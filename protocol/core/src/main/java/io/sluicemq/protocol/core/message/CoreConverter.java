@@ -2,7 +2,6 @@ package io.sluicemq.protocol.core.message;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.PortableMessage;
 import io.sluicemq.api.PortableMessage.Property;
@@ -42,7 +41,7 @@ final class CoreConverter {
 
     /** The properties that describe the Core encoding or connection, and so do not cross protocols. */
     private static final Set<String> INTERNAL =
-            Set.of(CoreHeader.ROUTING_TYPE, CoreHeader.LARGE_SIZE, CoreHeader.COMPRESSED, "__AMQ_CID");
+            Set.of(CoreHeader.ROUTING_TYPE, CoreHeader.LARGE_SIZE, CoreHeader.COMPRESSED, CoreHeader.REPLY_TOPIC, "__AMQ_CID");
 
     private static final Map<Property, String> NAMES = Map.of(
             Property.SUBJECT, "JMSType",
@@ -70,8 +69,8 @@ final class CoreConverter {
         }
         if (headers.remove(CoreHeader.REPLY_TO) instanceof String address) {
             JmsDestination to = parseReplyTo(address);
-            String prefix = to.topic() && to.temporary() ? BrokerSession.TEMPORARY_TOPIC_PREFIX : "";
-            properties.put(Property.REPLY_TO, to.name().startsWith(prefix) ? to.name() : prefix + to.name());
+            Object topic = to.topic() && to.temporary() ? header.property(CoreHeader.REPLY_TOPIC) : null;
+            properties.put(Property.REPLY_TO, topic instanceof String name && name.contains(to.name()) ? name : to.name());
             annotations.put(REPLY_TO_TYPE, CoreDialect.kindOf(to));
         }
         CoreBodyConverter.Decoded content = CoreBodyConverter.decode(header, message.body());

@@ -18,6 +18,10 @@ public final class CoreHeader {
     public static final String SCHEDULED_DELIVERY = "_AMQ_SCHED_DELIVERY";
     public static final String LARGE_SIZE = "_AMQ_LARGE_SIZE";
     public static final String REPLY_TO = "JMSReplyTo";
+
+    /** The broker's name of a temporary topic in {@link #REPLY_TO}, for the consumers of other protocols. */
+    public static final String REPLY_TOPIC = "_AMQ_REPLY_TOPIC";
+
     static final String GROUP_ID = "_AMQ_GROUP_ID";
     static final String GROUP_SEQUENCE = "_AMQ_GROUP_SEQUENCE";
     static final String COMPRESSED = "_AMQ_LARGE_COMPRESSED";

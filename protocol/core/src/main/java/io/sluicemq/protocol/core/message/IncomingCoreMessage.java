@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.core.message;
 
+import io.sluicemq.api.DuplicateId;
 import io.sluicemq.api.Message;
 import io.sluicemq.protocol.core.codec.PacketReader;
 import io.sluicemq.protocol.core.codec.PacketWriter;
@@ -37,6 +38,6 @@ public record IncomingCoreMessage(@Nullable String address, CoreHeader header, b
         if (header.property(CoreHeader.SCHEDULED_DELIVERY) instanceof Number time && time.longValue() > nowMillis) {
             message.notBefore(time.longValue());
         }
-        return message.group(header.group());
+        return message.group(header.group()).duplicateId(DuplicateId.ofHeader(header.property(DuplicateId.HEADER)));
     }
 }

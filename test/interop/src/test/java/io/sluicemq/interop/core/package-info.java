@@ -1,0 +1,2 @@
+/** Tests with the HornetQ and Artemis clients. */
+package io.sluicemq.interop.core;
