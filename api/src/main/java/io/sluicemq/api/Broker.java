@@ -18,7 +18,7 @@ public interface Broker {
     Loop homeLoop();
 
     /** Returns the ID by which clients recognise this broker, also after a restart; empty if it serves no clients. */
-    default String nodeId() {
+    default String brokerId() {
         return "";
     }
 

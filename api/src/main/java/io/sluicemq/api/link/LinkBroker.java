@@ -16,6 +16,7 @@ public interface LinkBroker extends Broker {
     LinkOperations links(BrokerSession session);
 
     /** Returns the persistent ID of the broker's data directory; a random one if there is no such directory. */
+    @Override
     String brokerId();
 
     /**

@@ -189,7 +189,7 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
     /** Announces one node without connectors, so the client keeps the address that it dialled. */
     private void sendTopology() {
         PacketWriter out = packet(PacketType.CLUSTER_TOPOLOGY_V2, PING_CHANNEL).bool(false);
-        out.string(context.broker().nodeId()).int64(loop().currentTimeMillis()).nulls(2).bool(true).nulls(1).end();
+        out.string(context.broker().brokerId()).int64(loop().currentTimeMillis()).nulls(2).bool(true).nulls(1).end();
     }
 
     // ---- sessions
