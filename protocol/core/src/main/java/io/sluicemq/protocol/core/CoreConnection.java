@@ -19,6 +19,7 @@ import io.sluicemq.protocol.core.codec.PacketReader;
 import io.sluicemq.protocol.core.codec.PacketType;
 import io.sluicemq.protocol.core.codec.PacketWriter;
 import io.sluicemq.protocol.core.message.CoreDialect;
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -46,6 +47,9 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
 
     /** Only messages can be larger. They leave the input buffer as they arrive, so that they count as memory. */
     private static final int MAX_BUFFERED_PACKET_BYTES = 260 * 1024;
+
+    /** Below the clients' default call timeout of 30 s, after which a send or commit fails. */
+    private static final Duration DEFER_AFTER = Duration.ofSeconds(20);
 
     private static final int MAX_FAILED_LOGINS = 3;
     private static final long DEFAULT_TTL_MILLIS = 60_000;
@@ -224,6 +228,7 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
                 virtualHost(), login.user(), transport().name(), CoreProvider.NAME, dialect().product(), this);
         Consumer<BrokerSession> connected = session -> {
             if (open(session)) {
+                session.deferBlockedPublishes(DEFER_AFTER);
                 names = new CoreNames(session, dialect(), settings().autoCreateQueues());
                 openSession(options);
             }

@@ -85,8 +85,11 @@ final class CoreConsumers {
     void acknowledge(long id, long messageId, boolean cumulative, long call) {
         CoreConsumer consumer = consumers.get(id);
         if (consumer == null) {
+            CoreError closed = new CoreError(CoreError.ROLLED_BACK, "the consumer of an acknowledged message is closed");
             if (call != CoreSession.NO_RESPONSE) {
-                session.fail(call, new CoreError(CoreError.ILLEGAL_STATE, "the consumer is closed"));
+                session.fail(call, closed);
+            } else if (session.transaction.includesAcks()) {
+                session.transaction.setRollbackOnly(closed);
             }
         } else if (session.transaction.includesAcks()) {
             consumer.take(messageId, cumulative, session.transaction::acknowledge);

@@ -39,6 +39,7 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
     final CoreSendHandler sends;
     final CoreConsumers consumers;
     final CoreTopology topology;
+    final CoreXaHandler xa;
 
     private boolean open = true;
     private boolean closedByClient;
@@ -57,6 +58,7 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
         this.sends = new CoreSendHandler(this);
         this.consumers = new CoreConsumers(this);
         this.topology = new CoreTopology(this);
+        this.xa = new CoreXaHandler(this);
     }
 
     // ---- input
@@ -118,7 +120,7 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
             case PacketType.ADD_METADATA -> addMetadata(in);
             case PacketType.ADD_UNIQUE_METADATA -> claimClientId(in.string(), PacketReader.checkName(in.string()));
             case PacketType.CLOSE -> close();
-            default -> fail(UNCORRELATED, CoreError.unsupported("Core packet type " + type));
+            default -> xa.execute(type, in);
         }
     }
 
@@ -250,6 +252,7 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
             sends.release();
             consumers.cancelAll(Outcome.REQUEUED);
             transaction.rollback();
+            xa.close();
             if (holdsClientId && closedByClient) {
                 connection.session().releaseClientId(Callback.always(begin(NO_RESPONSE)));
             }

@@ -5,6 +5,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.XaId;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,11 +27,11 @@ final class CoreTransaction {
     }
 
     boolean includesSends() {
-        return !session.options.autoCommitSends();
+        return session.options.xa() ? session.xa.current() != null : !session.options.autoCommitSends();
     }
 
     boolean includesAcks() {
-        return !session.options.autoCommitAcks();
+        return session.options.xa() ? session.xa.current() != null : !session.options.autoCommitAcks();
     }
 
     int ackCount() {
@@ -46,10 +47,16 @@ final class CoreTransaction {
 
     /** Returns the same values as {@link BrokerSession#publish}. */
     int publish(Message message) {
-        return work().publish(message);
+        return session.xa.current() instanceof XaId xid
+                ? session.xa.branches().publish(xid, message, null)
+                : work().publish(message);
     }
 
     void acknowledge(Delivery delivery) {
+        if (session.xa.current() instanceof XaId xid) {
+            session.xa.branches().acknowledge(xid, List.of(delivery), _ -> false);
+            return;
+        }
         acks.add(delivery);
         if (includesSends()) {
             work().markActive();
@@ -57,7 +64,9 @@ final class CoreTransaction {
     }
 
     void setRollbackOnly(CoreError reason) {
-        if (failure == null) {
+        if (session.xa.current() instanceof XaId xid) {
+            session.xa.branches().fail(xid, reason.text());
+        } else if (failure == null) {
             failure = reason;
         }
     }

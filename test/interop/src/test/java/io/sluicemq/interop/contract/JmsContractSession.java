@@ -128,7 +128,9 @@ final class JmsContractSession implements ContractSession {
             Map<String, Object> properties = new HashMap<>();
             for (Enumeration<?> names = message.getPropertyNames(); names.hasMoreElements(); ) {
                 String name = (String) names.nextElement();
-                properties.put(name, message.getObjectProperty(name));
+                // The Core clients return the delivery count as a string from getObjectProperty.
+                boolean count = name.equals("JMSXDeliveryCount");
+                properties.put(name, count ? (Object) message.getIntProperty(name) : message.getObjectProperty(name));
             }
             return new ContractMessage(
                     ((TextMessage) message).getText(),

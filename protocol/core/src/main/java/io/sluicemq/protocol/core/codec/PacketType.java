@@ -58,5 +58,23 @@ public final class PacketType {
     public static final byte REMOVE_PRODUCER = -21;
     public static final byte BINDING_QUERY_RESPONSE_V5 = -22;
 
+    public static final byte XA_FAILED = 39;
+    public static final byte XA_START = 51;
+    public static final byte XA_END = 52;
+    public static final byte XA_COMMIT = 53;
+    public static final byte XA_PREPARE = 54;
+    public static final byte XA_RESPONSE = 55;
+    public static final byte XA_ROLLBACK = 56;
+    public static final byte XA_JOIN = 57;
+    public static final byte XA_SUSPEND = 58;
+    public static final byte XA_RESUME = 59;
+    public static final byte XA_FORGET = 60;
+    public static final byte XA_RECOVER = 61;
+    public static final byte XA_RECOVER_RESPONSE = 62;
+    public static final byte XA_SET_TIMEOUT = 63;
+    public static final byte XA_SET_TIMEOUT_RESPONSE = 64;
+    public static final byte XA_GET_TIMEOUT = 65;
+    public static final byte XA_GET_TIMEOUT_RESPONSE = 66;
+
     private PacketType() {}
 }

@@ -61,6 +61,10 @@ final class CoreConverter {
         if (header.jmsMessageId() instanceof String id) {
             properties.put(Property.MESSAGE_ID, id);
         }
+        if (header.group() instanceof String group) {
+            properties.put(Property.GROUP_ID, group);
+            headers.remove("JMSXGroupID");
+        }
         if (header.timestamp() > 0) {
             properties.put(Property.CREATION_TIME, Instant.ofEpochMilli(header.timestamp()));
         }

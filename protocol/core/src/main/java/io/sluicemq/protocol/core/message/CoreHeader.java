@@ -130,7 +130,9 @@ public final class CoreHeader {
     }
 
     @Nullable String group() {
-        return property(GROUP_ID) instanceof String group ? group : null;
+        // HornetQ's setObjectProperty does not translate the JMS name.
+        Object group = property(GROUP_ID);
+        return (group == null ? property("JMSXGroupID") : group) instanceof String name ? name : null;
     }
 
     public @Nullable Object property(String name) {
