@@ -1,6 +1,7 @@
 package io.sluicemq.api;
 
 import io.sluicemq.base.LoopOwned;
+import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /** The part of a {@link BrokerSession} that publishes messages and applies producer flow control. */
@@ -113,4 +114,11 @@ public interface ProducerOperations {
      * commits. A closing connection calls this before it waits for outstanding confirms.
      */
     void abortBlockedPublishes();
+
+    /**
+     * For clients whose calls time out: completes a publish or commit that has been blocked for this long by storing its
+     * messages outside the address until that has capacity. An address's {@code block-timeout} takes precedence. The
+     * session's publishes must not spend {@linkplain #openCredit credit}.
+     */
+    void deferBlockedPublishes(Duration delay);
 }

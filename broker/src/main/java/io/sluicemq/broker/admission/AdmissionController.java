@@ -1,10 +1,12 @@
 package io.sluicemq.broker.admission;
 
+import io.sluicemq.api.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.memory.LoopMemoryTracker;
 import io.sluicemq.broker.metrics.BlockedProducerMetrics;
 import io.sluicemq.broker.metrics.LoopCounters;
@@ -35,6 +37,9 @@ public final class AdmissionController {
     private final Map<Object, ProducerWaitQueue> waitQueues = new LinkedHashMap<>(0);
     private final boolean internal;
     private long nextSequence;
+
+    /** Null unless the session defers blocked publishes. */
+    PublishDeferrer deferrer;
 
     /** @param internal whether the requests are the broker's own, which gates serve before producers */
     public AdmissionController(
@@ -208,11 +213,31 @@ public final class AdmissionController {
             if (blocked.isAdmitting() || !blockedRequests(blocked.key()).contains(blocked)) {
                 continue;
             }
-            ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
-            unblock(blocked, blocked.request().targets(), ready);
-            blocked.request().onRejected(blocked.account().timeoutError(nanos));
-            ready.forEach(next -> retry(next, null));
+            reject(blocked, nanos);
         }
+    }
+
+    void reject(BlockedRequest blocked, long nanos) {
+        ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
+        unblock(blocked, blocked.request().targets(), ready);
+        blocked.request().onRejected(blocked.account().timeoutError(nanos));
+        ready.forEach(next -> retry(next, null));
+    }
+
+    public void deferWith(PublishDeferrer value) {
+        deferrer = value;
+    }
+
+    /** See {@link PublishDeferrer#divert}. */
+    public RoutingResult divert(Message message, RoutingResult route, CapacityAccount exchange) {
+        return deferrer == null ? null : deferrer.divert(message, route, exchange);
+    }
+
+    /** Removes and returns the blocked requests with this key, without completing them. */
+    List<AdmissionRequest> withdraw(Object key) {
+        List<BlockedRequest> all = List.copyOf(blockedRequests(key));
+        all.forEach(blocked -> unblock(blocked, blocked.request().targets(), new ArrayDeque<>()));
+        return all.stream().map(BlockedRequest::request).toList();
     }
 
     public void cancel(Object key) {

@@ -5,6 +5,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
+import io.sluicemq.broker.capacity.DeferralQueue;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -190,6 +191,11 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         if (limitNanos != AddressLimits.NONE && !admission.isInternal()) {
             long waited = loop.nanoTime() - request.sinceNanos();
             timeoutTimer = loop.schedule(Math.max(0, limitNanos - waited), this::onTimeout);
+        } else if (admission.deferrer instanceof PublishDeferrer deferrer
+                && request instanceof PublishDeferrer.Deferrable
+                && !DeferralQueue.isName(account.name())) {
+            long remaining = request.sinceNanos() + deferrer.delayNanos - loop.nanoTime();
+            timeoutTimer = loop.schedule(Math.max(0, remaining), () -> deferrer.onBlockedTooLong(this));
         }
     }
 

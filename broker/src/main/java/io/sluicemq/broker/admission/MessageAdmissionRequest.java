@@ -14,7 +14,7 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
 
     private final LoopCounters counters;
     private final Message message;
-    private final CapacityAccount exchange;
+    protected final CapacityAccount exchange;
 
     /** @param exchange the exchange's account, or null */
     protected MessageAdmissionRequest(LoopCounters counters, Message message, QueueProxy[] targets,

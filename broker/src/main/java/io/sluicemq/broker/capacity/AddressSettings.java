@@ -232,7 +232,7 @@ public final class AddressSettings {
 
     /** Returns the merged limits of a queue; a subscription inherits those of its topic. */
     public AddressLimits limitsOf(QueueSpec queue) {
-        return merge(matching(queue));
+        return DeferralQueue.isName(queue.name()) ? DeferralQueue.LIMITS : merge(matching(queue));
     }
 
     /** Returns the limits of an exchange's account. A wildcard does not make all topics share one limit. */
@@ -391,7 +391,7 @@ public final class AddressSettings {
 
     /** @param bindingKey whether the address is a binding key, all of whose topics an entry must match */
     private List<Entry> matching(String address, RoutingType type, boolean bindingKey) {
-        if (bySpecificity.isEmpty()) {
+        if (bySpecificity.isEmpty() || (type == RoutingType.ANYCAST && DeferralQueue.isName(address))) {
             return List.of();
         }
         Set<Node> reached = new LinkedHashSet<>();

@@ -11,6 +11,7 @@ import io.sluicemq.broker.admission.BlockedRequest;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.DeferralQueue;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -206,7 +207,7 @@ public final class DeadLetterPublisher {
 
         /** Returns the bytes freed in the source queue, or 0 if already uncharged. */
         long uncharge(boolean forAnother) {
-            if (uncharged) {
+            if (uncharged || DeferralQueue.isName(source.queue().name())) {
                 return 0;
             }
             uncharged = true;
@@ -283,7 +284,7 @@ public final class DeadLetterPublisher {
                 router.reroute(abandon());
                 return;
             }
-            context.counters.deadLettered++;
+            context.counters.deadLettered += DeferralQueue.isName(source.queue().name()) ? 0 : 1;
             reserved = takeReserved();
             if (targets.length > 1) {
                 message().share(new SharedMessageState(targets));

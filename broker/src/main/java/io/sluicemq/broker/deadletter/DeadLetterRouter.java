@@ -7,6 +7,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.RoutingView;
+import io.sluicemq.broker.capacity.DeferralQueue;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
@@ -94,7 +95,8 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
         }
         RoutingTable<QueueProxy> table = host.table();
         boolean ownKeys = options.deadLetterRoutingKey(reason) == null;
-        Message deadLetter = message.deadLettered(
+        boolean deferred = DeferralQueue.isName(queue.name());
+        Message deadLetter = deferred ? message.forwarded(message.path(), message.deaths()) : message.deadLettered(
                 options.deadLetterExchange(reason),
                 ownKeys ? message.routingKey() : options.deadLetterRoutingKey(reason),
                 ownKeys ? message.extraKeys() : List.of(),
@@ -106,7 +108,7 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
         // No user chose to discard a message that this or a linked broker refuses.
         boolean atLeastOnce = options.deadLettersAtLeastOnce() || source.description() != null;
         List<QueueProxy> targets = takeTargets(deadLetter, reason, atLeastOnce);
-        if (targets.isEmpty() && atLeastOnce) {
+        if (targets.isEmpty() && atLeastOnce && !deferred) {
             hold(source, table, "exchange '" + deadLetter.exchange() + "' has no usable route for key '"
                     + deadLetter.routingKey() + "'");
         } else if (targets.isEmpty()) {
@@ -170,7 +172,7 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
         List<QueueProxy> targets = new ArrayList<>();
         for (int i = 0; i < routes.size(); i++) {
             Queue target = routes.get(i).queue();
-            if (atLeastOnce && target.isRemoved() || !target.options().accepts(deadLetter, null, routes.size())
+            if (DeferralQueue.isName(target.name()) || atLeastOnce && target.isRemoved() || !target.options().accepts(deadLetter, null, routes.size())
                     || !BindingFilter.anyAccepts(routes.filters().get(routes.get(i)), deadLetter, routes.size())) {
                 continue;
             }

@@ -14,6 +14,7 @@ import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.VirtualHostPermissions;
 import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.capacity.DeferralQueue;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.metrics.LoopMetrics;
 import io.sluicemq.broker.vhost.TopologyWriter;
@@ -141,6 +142,9 @@ final class Authorizer {
 
     /** @param topic the initial binding if the queue is a subscription, otherwise null */
     BrokerError declareQueue(QueueSpec queue, TopologyWriter.InitialBinding topic) {
+        if (DeferralQueue.isName(queue.name())) {
+            return deny(Permission.CONFIGURE, Kind.QUEUE, queue.name());
+        }
         if (topic != null) {
             return bindFrom(topic.exchange(), topic.routingKey());
         }

@@ -7,6 +7,7 @@ import io.sluicemq.api.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
+import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
@@ -17,6 +18,7 @@ import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
+import java.util.List;
 import java.util.Set;
 
 /**
@@ -42,6 +44,8 @@ final class PublishHandler {
             Producer producer) {
         if (producer != null && producer.credit() != null) {
             publishOnCredit(message, route, exchange, completion, producer);
+        } else if (admission.divert(message, route, exchange) instanceof RoutingResult deferred) {
+            publish(message, deferred, null, completion, producer, null);
         } else {
             publish(message, route, exchange, completion, producer, null);
         }
@@ -171,7 +175,7 @@ final class PublishHandler {
         return "publisher";
     }
 
-    private final class PublishRequest extends MessageAdmissionRequest {
+    private final class PublishRequest extends MessageAdmissionRequest implements PublishDeferrer.Deferrable {
 
         private final RoutingResult route;
         private final Completion completion;
@@ -221,6 +225,19 @@ final class PublishHandler {
                 completion.addPending();
             }
             completion.fail(context.loop, error);
+        }
+
+        @Override
+        public List<Message> messagesBlockedBy(CapacityAccount full) {
+            return List.of(message());
+        }
+
+        @Override
+        public void resubmit() {
+            publish(message(), route, exchange, completion, producer);
+            if (completion != null) {
+                completion.succeed(context.loop);
+            }
         }
 
         @Override

@@ -27,6 +27,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.broker.address.SessionAddressOperations;
 import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.confirm.CompletionParticipant;
@@ -56,6 +57,7 @@ import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.lang.ref.WeakReference;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -388,6 +390,10 @@ public final class ServerSession
                 || rejectIf(ArgumentValidator.QUEUE.check(queue.name(), host.name(), queue.arguments()), callback)) {
             return;
         }
+        declareAuthorized(queue, bound, callback);
+    }
+
+    private void declareAuthorized(QueueSpec queue, TopologyWriter.InitialBinding bound, Callback<QueueStatus> callback) {
         CrossLoopCallback<QueueStatus> response = crossLoop(callback);
         QueueOptions options;
         try {
@@ -566,6 +572,12 @@ public final class ServerSession
         publisher.publish(message, route, host.multicastAccount(message.exchange(), message.routingKey()), completion,
                 producer);
         return reached;
+    }
+
+    @Override
+    public void deferBlockedPublishes(Duration delay) {
+        admission.deferWith(new PublishDeferrer(admission, delay.toNanos(), name -> host.table().queue(name),
+                (queue, done) -> declareAuthorized(queue, null, Callback.of(_ -> done.run(), _ -> done.run()))));
     }
 
     private static void spendUnreserved(Producer producer) {

@@ -12,9 +12,11 @@ import io.sluicemq.api.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.NetAdmissionRequest;
+import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.DeferralQueue;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -170,7 +172,12 @@ public final class LocalTransaction implements Transaction {
             callback.onFailure(buffer.failure());
             return;
         }
+        submit(buffer, acks, callback, here.loop.nanoTime());
+    }
+
+    private void submit(TransactionBuffer buffer, List<PendingSettlement> acks, Callback<Void> callback, long sinceNanos) {
         List<PendingPublish> all = buffer.seal();
+        all.forEach(publish -> publish.divert(session.admission()));
         Map<QueueProxy, QueueBatch> batches = new LinkedHashMap<>();
         for (PendingPublish publish : all) {
             for (QueueProxy target : publish.route.targets()) {
@@ -178,7 +185,7 @@ public final class LocalTransaction implements Transaction {
             }
         }
         session.admission().submit(
-                new CommitRequest(buffer, all, batches, acks, callback, demandByExchange(all)), this);
+                new CommitRequest(buffer, all, batches, acks, callback, demandByExchange(all)), this, sinceNanos);
     }
 
     @Override
@@ -186,7 +193,7 @@ public final class LocalTransaction implements Transaction {
         return "transaction";
     }
 
-    private final class CommitRequest extends NetAdmissionRequest {
+    private final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer.Deferrable {
 
         private final List<PendingPublish> all;
         private final Map<QueueProxy, QueueBatch> batches;
@@ -269,6 +276,13 @@ public final class LocalTransaction implements Transaction {
 
         @Override
         protected void onAdmitted() {
+            for (QueueProxy target : targets()) {
+                if (DeferralQueue.isName(target.queue().name()) && target.queue().isRemoved()) {
+                    release(here.loop, null);
+                    onRejected(new BrokerError.Unavailable("the commit was blocked until its deferral queue expired"));
+                    return;
+                }
+            }
             for (PendingPublish publish : all) {
                 if (publish.exchange != null) {
                     publish.charge(new ExchangeUsageCharge(
@@ -289,6 +303,22 @@ public final class LocalTransaction implements Transaction {
             here.counters.refusedByPolicy++;
             account.recordRejected();
             onRejected(account.blockTimeoutError());
+        }
+
+        @Override
+        public List<Message> messagesBlockedBy(CapacityAccount full) {
+            List<PendingPublish> blocked = all.stream()
+                    .filter(each -> PublishDeferrer.accounts(each.route, each.exchange).anyMatch(full::equals))
+                    .toList();
+            // A record names its queues.
+            return blocked.stream().anyMatch(PendingPublish::hasRecord)
+                    ? null
+                    : blocked.stream().map(PendingPublish::message).toList();
+        }
+
+        @Override
+        public void resubmit() {
+            submit(buffer, acks, callback, sinceNanos());
         }
 
         @Override

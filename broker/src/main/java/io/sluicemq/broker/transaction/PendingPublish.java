@@ -2,6 +2,7 @@ package io.sluicemq.broker.transaction;
 
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -19,7 +20,7 @@ import java.util.Arrays;
 final class PendingPublish implements CommittedMessage {
 
     /** The exchange's account, or null. */
-    final CapacityAccount exchange;
+    CapacityAccount exchange;
     RoutingResult route;
     private final Metadata metadata;
     final boolean durable;
@@ -78,6 +79,14 @@ final class PendingPublish implements CommittedMessage {
     /** The memory that it needs unless it is paged out, including the queue entries that the commit creates. */
     long residentBytes() {
         return sizeBytes() + (route.size() - 1L) * Message.ENTRY_BYTES;
+    }
+
+    /** Follows the deferred messages of its address, if there are any. */
+    void divert(AdmissionController admission) {
+        if (!hasRecord() && admission.divert(message, route, exchange) instanceof RoutingResult deferred) {
+            route = deferred;
+            exchange = null;
+        }
     }
 
     boolean hasRecord() {

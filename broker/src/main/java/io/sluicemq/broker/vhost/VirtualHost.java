@@ -18,6 +18,7 @@ import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.DeferralQueue;
 import io.sluicemq.broker.capacity.TopicAccountRegistry;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
@@ -201,7 +202,9 @@ public final class VirtualHost implements RoutingView {
     }
 
     CapacityAccount newAccount(QueueSpec queue, Loop loop) {
-        return newAccount(CapacityAccount.Kind.QUEUE, queue.name(), account(), loop, settings.get().limitsOf(queue));
+        // Deferred messages may be waiting for the virtual host's capacity, so they must not use it.
+        CapacityAccount parent = DeferralQueue.isName(queue.name()) ? null : account();
+        return newAccount(CapacityAccount.Kind.QUEUE, queue.name(), parent, loop, settings.get().limitsOf(queue));
     }
 
     private CapacityAccount newAccount(CapacityAccount.Kind kind, String address, CapacityAccount parent, Loop loop,

@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.expiry;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.capacity.DeferralQueue;
 import io.sluicemq.broker.queue.consumer.QueueConsumers;
 import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.options.QueueOptions;
@@ -16,6 +17,7 @@ public final class QueueExpiryTimer {
     private final long millis;
     private final Loop loop;
     private Loop.Timer timer;
+    private boolean wasEmpty;
 
     public QueueExpiryTimer(QueueContext queue, QueueConsumers consumers) {
         this.queue = queue;
@@ -25,9 +27,21 @@ public final class QueueExpiryTimer {
     }
 
     public void restart() {
+        wasEmpty = false;
         stop();
         if (millis != QueueOptions.NONE && consumers.isEmpty() && !queue.isRemoved()) {
-            timer = loop.schedule(TimeUnit.MILLISECONDS.toNanos(millis), queue::remove);
+            timer = loop.schedule(TimeUnit.MILLISECONDS.toNanos(millis), this::onExpired);
+        }
+    }
+
+    /** Producers use a deferral queue whenever it has messages, so it must be empty at two checks in a row. */
+    private void onExpired() {
+        boolean empty = queue.account().usedMessages() == 0;
+        if (!DeferralQueue.isName(queue.name()) || (empty && wasEmpty)) {
+            queue.remove();
+        } else {
+            restart();
+            wasEmpty = empty;
         }
     }
 

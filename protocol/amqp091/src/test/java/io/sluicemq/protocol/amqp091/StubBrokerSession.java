@@ -20,6 +20,7 @@ import io.sluicemq.api.SessionListener;
 import io.sluicemq.base.Loop;
 import io.sluicemq.testkit.ManualLoop;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -645,6 +646,11 @@ final class StubBrokerSession implements Broker, BrokerSession {
 
     @Override
     public void releaseClientId(Callback<Void> callback) {
+        throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public void deferBlockedPublishes(Duration delay) {
         throw new UnsupportedOperationException();
     }
 }

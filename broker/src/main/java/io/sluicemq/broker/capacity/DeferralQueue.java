@@ -1,0 +1,46 @@
+package io.sluicemq.broker.capacity;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sluicemq.api.AddressOperations;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import java.util.Map;
+import java.util.UUID;
+
+/**
+ * Defines the queue that stores one address's deferred messages. Its messages expire immediately, and dead-lettering
+ * passes them on unchanged: in order, ahead of blocked producers, and also after a restart.
+ */
+public final class DeferralQueue {
+    public static final AddressLimits LIMITS = new AddressLimits(
+            16L << 20, AddressLimits.NONE, AddressFullPolicy.BLOCK, 100, AddressLimits.NONE, AddressLimits.NONE, false);
+
+    private static final String PREFIX = "amq.deferred.";
+    private static final int MAX_ADDRESS_CHARACTERS = 64;
+
+    private static final Map<String, Object> ARGUMENTS = Map.of(
+            "x-message-ttl", 0,
+            "x-dead-letter-exchange", "",
+            "x-dead-letter-strategy", "at-least-once",
+            "x-expires", 60_000);
+
+    private DeferralQueue() {}
+
+    public static boolean isName(String queue) {
+        return queue.startsWith(PREFIX);
+    }
+
+    public static String nameFor(Message message) {
+        String address = switch (message.exchange()) {
+            case "" -> "queue." + message.routingKey();
+            case AddressOperations.TOPIC_EXCHANGE -> "topic." + message.routingKey();
+            default -> "exchange." + message.exchange();
+        };
+        return PREFIX + (address.length() > MAX_ADDRESS_CHARACTERS ? UUID.nameUUIDFromBytes(address.getBytes(UTF_8)) : address);
+    }
+
+    public static QueueSpec spec(String name) {
+        return new QueueSpec(name, true, false, false, ARGUMENTS);
+    }
+}
