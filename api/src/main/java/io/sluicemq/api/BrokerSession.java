@@ -54,9 +54,7 @@ public interface BrokerSession extends TopologyOperations, ProducerOperations, C
     Transaction beginTransaction(Consumer<String> onTimeout);
 
     /** Opens a session for distributed transactions. */
-    default XaSession openXa() {
-        throw new UnsupportedOperationException("XA");
-    }
+    XaSession openXa();
 
     /**
      * Closes the session and deletes its exclusive queues. Cancel all consumers and settle all deliveries first. The

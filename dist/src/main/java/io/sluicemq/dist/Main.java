@@ -25,6 +25,7 @@ import io.sluicemq.cli.admin.ShellCompletionCommand;
 import io.sluicemq.cli.admin.StatusCommand;
 import io.sluicemq.cli.admin.TopCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
+import io.sluicemq.cli.admin.XaCommand;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -62,7 +63,7 @@ public final class Main implements Runnable {
     /** In help order. */
     private static final List<String> COMMANDS = List.of(
             "serve", "user", "status", "get", "describe", "top", "why", "declare", "delete", "send",
-            "receive", "browse", "purge", "move", "retry", "pause", "resume", "close", "limit", "link", "cluster", "reload",
+            "receive", "browse", "purge", "move", "retry", "pause", "resume", "close", "limit", "link", "xa", "cluster", "reload",
             "bench", "config", "backup", "journal", "aot-cache", "completion", "help", "version");
 
     /** Commands that need all other commands loaded. */
@@ -143,6 +144,7 @@ public final class Main implements Runnable {
             case "close" -> new CloseConnectionCommand();
             case "limit" -> new AddressLimitCommand();
             case "link" -> new LinkCommand();
+            case "xa" -> new XaCommand();
             case "cluster" -> new CommandLine(new ClusterCommand()).addSubcommand(new ForceRecoverCommand());
             case "reload" -> new ReloadCommand();
             case "bench" -> new BenchCommand();

@@ -4,6 +4,8 @@ import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.TopologyOperations.QueueStatus;
+import io.sluicemq.api.XaId;
+import io.sluicemq.api.XaResult;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -145,4 +147,10 @@ public interface BrokerAdmin {
 
     /** Closes a connection and sends the reason to its client; the result is false if it does not exist. */
     CompletableFuture<Boolean> closeConnection(AdminCaller caller, String name, String reason);
+
+    /** Returns the XA branches of a virtual host, oldest first. */
+    CompletableFuture<List<XaBranchView>> xaBranches(String virtualHost);
+
+    /** Completes or forgets any user's branch. The caller must have authorized the operator. */
+    CompletableFuture<XaResult> resolveXaBranch(String virtualHost, XaId xid, XaBranchView.Action action);
 }

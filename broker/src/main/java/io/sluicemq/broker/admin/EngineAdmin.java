@@ -7,6 +7,8 @@ import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.TopologyOperations.QueueStatus;
+import io.sluicemq.api.XaId;
+import io.sluicemq.api.XaResult;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminPublishRequest;
@@ -30,6 +32,7 @@ import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.api.admin.VirtualHostView;
+import io.sluicemq.api.admin.XaBranchView;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Quota;
@@ -139,6 +142,11 @@ public final class EngineAdmin implements BrokerAdmin {
         }
         named.put("redelivered", counters.redelivered);
         named.put("quarantined", counters.quarantined);
+        named.put("xaBranches", counters.xaBranches);
+        named.put("xaPrepared", counters.xaPrepared);
+        named.put("xaBytes", counters.xaBytes);
+        named.put("xaTimeouts", counters.xaTimeouts);
+        named.put("xaHeuristics", counters.xaHeuristics);
         named.put("pagedOut", counters.pagedOut);
         named.put("pagedOutBytes", counters.pagedOutBytes);
         named.put("readBack", counters.pagedIn);
@@ -470,5 +478,15 @@ public final class EngineAdmin implements BrokerAdmin {
             }
             return named;
         }
+    }
+
+    @Override
+    public CompletableFuture<List<XaBranchView>> xaBranches(String virtualHost) {
+        return host(virtualHost).xa().views();
+    }
+
+    @Override
+    public CompletableFuture<XaResult> resolveXaBranch(String virtualHost, XaId xid, XaBranchView.Action action) {
+        return host(virtualHost).xa().resolve(xid, action);
     }
 }

@@ -7,6 +7,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
@@ -259,8 +260,14 @@ public final class CheckpointCoordinator {
         if (chunk != null) {
             chunks.add(chunk.flip());
         }
+        host.xa().records().forEach(branch -> chunks.add(xaChunk(branch)));
         host.streamMarks().records().forEach(mark -> chunks.add(linkChunk(mark)));
         return chunks;
+    }
+
+    private static ByteBuffer xaChunk(XaRecord record) {
+        byte[] bytes = record.encode();
+        return chunk(1 + bytes.length).put(CheckpointChunkType.XA).put(bytes).flip();
     }
 
     private static ByteBuffer linkChunk(LinkRecord record) {
@@ -311,6 +318,9 @@ public final class CheckpointCoordinator {
                         break;
                     }
                     snapshot = queue.snapshot();
+                    if (snapshot != null && queue.hasPrepared()) {
+                        queue.prepared().snapshot(held -> chunks.add(xaChunk(held)));
+                    }
                     if (snapshot != null && queue.needsTombstone()) {
                         byte[] record = queue.tombstone().encode();
                         chunks.add(chunk(1 + Integer.BYTES + record.length)

@@ -215,6 +215,7 @@ public final class BrokerEngine implements LinkBroker {
         store.journal().start(compaction);
         // Starting a queue dead-letters its expired messages, which needs a running journal and all other queues.
         queues.forEach(VirtualHost::start);
+        queues.forEach((host, restored) -> host.xa().restore(store.recovery(), restored));
         contexts[0].loop.execute(checkpoints::start);
         store.recovery().clear();
     }

@@ -90,6 +90,15 @@ public final class LoopContext {
         });
     }
 
+    /** Runs {@code task} when the records that this loop has appended precede whatever any loop appends next. */
+    public void whenAppended(Runnable task) {
+        if (journal != null && journal.hasBufferedRecords()) {
+            whenDurable(task);
+        } else {
+            task.run();
+        }
+    }
+
     public void onJournalCapacity() {
         journalBackpressure.retry();
         memory.pageOuts().onJournalCapacity();

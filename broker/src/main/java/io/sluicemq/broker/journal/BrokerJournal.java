@@ -433,6 +433,15 @@ public final class BrokerJournal implements JournalListener {
         append(new EncodedRecord(JournalRecordType.LINK, record.encode()));
     }
 
+    /** Appends an XA record, buffering it if there is no capacity. */
+    public void append(XaRecord record) {
+        append(new EncodedRecord(JournalRecordType.XA, record.encode()));
+    }
+
+    public boolean hasBufferedRecords() {
+        return !pending.isEmpty();
+    }
+
     /** Appends queue updates ahead of later topology changes, buffering them if there is no capacity. */
     public void append(QueueUpdateRecord record) {
         ByteBuffer payload = ByteBuffer.allocate(record.length());

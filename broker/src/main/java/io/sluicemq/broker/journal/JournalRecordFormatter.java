@@ -24,6 +24,7 @@ public final class JournalRecordFormatter {
                 case JournalRecordType.QUEUE_UPDATE -> "queue update, " + updates(payload);
                 case JournalRecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));
                 case JournalRecordType.LINK -> link(LinkRecord.decode(payload));
+                case JournalRecordType.XA -> "XA, " + XaRecord.decode(payload);
                 default -> "unknown";
             };
         } catch (MalformedRecordException e) {

@@ -19,5 +19,8 @@ public final class JournalRecordType {
     /** A {@link LinkRecord}. */
     public static final int LINK = 7;
 
+    /** An {@link XaRecord}. */
+    public static final int XA = 10;
+
     private JournalRecordType() {}
 }

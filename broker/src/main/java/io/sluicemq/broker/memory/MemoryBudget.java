@@ -6,6 +6,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.Quota;
 import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
@@ -53,6 +54,7 @@ public final class MemoryBudget {
     private final ConcurrentCounter unpageableTransactionBytes = new ConcurrentCounter();
     private final LogRateLimiter diskLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(LOG_SECONDS));
     private final long budgetBytes;
+    private final Quota xaMemory = new Quota();
     private final long alarmBytes;
     private final long resumeBytes;
     private final Loop home;
@@ -80,6 +82,7 @@ public final class MemoryBudget {
 
     public MemoryBudget(long budgetBytes, Loop home) {
         this.budgetBytes = budgetBytes;
+        xaMemory.limit(budgetBytes / 4);
         this.alarmBytes = budgetBytes / 100 * ALARM_PERCENT;
         this.resumeBytes = alarmBytes - alarmBytes / 10;
         this.home = home;
@@ -329,5 +332,10 @@ public final class MemoryBudget {
     /** The alarm reason sent to clients. */
     String reason() {
         return "message memory exceeds " + ALARM_PERCENT + "% of the budget of " + (budgetBytes >> 20) + " MiB";
+    }
+
+    /** The bytes of all XA branches, including the messages that prepared branches keep in memory. */
+    public Quota xaMemory() {
+        return xaMemory;
     }
 }

@@ -23,6 +23,12 @@ public final class LoopCounters {
     public final RemovalCounts removals = new RemovalCounts();
     public long redelivered;
     public long quarantined;
+
+    public long xaBranches;
+    public long xaPrepared;
+    public long xaBytes;
+    public long xaTimeouts;
+    public long xaHeuristics;
     public long pagedOut;
     public long pagedOutBytes;
     public long unsentBytes;
@@ -68,6 +74,11 @@ public final class LoopCounters {
         removals.add(other.removals);
         redelivered += other.redelivered;
         quarantined += other.quarantined;
+        xaBranches += other.xaBranches;
+        xaPrepared += other.xaPrepared;
+        xaBytes += other.xaBytes;
+        xaTimeouts += other.xaTimeouts;
+        xaHeuristics += other.xaHeuristics;
         pagedOut += other.pagedOut;
         pagedOutBytes += other.pagedOutBytes;
         unsentBytes += other.unsentBytes;

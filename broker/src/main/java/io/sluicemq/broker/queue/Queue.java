@@ -136,6 +136,8 @@ public final class Queue implements QueueContext {
 
     /** Null until a link to another broker uses the queue. */
     private QueueLinks links;
+    /** Null until an XA branch uses the queue. */
+    private PreparedMessages prepared;
 
     /** @param owner the connection that has exclusive use of the queue or whose close deletes it; may be null */
     public Queue(
@@ -311,6 +313,9 @@ public final class Queue implements QueueContext {
         effects.addScheduled(scheduled.size());
         effects.addCounts(0, ready.size(), 0);
         rates.countRecovered((long) ready.size() + scheduled.size());
+        if (!messages.holds().byBranch().isEmpty()) {
+            prepared().restore(messages.holds(), ready, overflow);
+        }
         if (messages.transfers() != null) {
             links().restore(messages.transfers(), pager);
         }
@@ -915,6 +920,17 @@ public final class Queue implements QueueContext {
                 virtualHost, id, name, false, spec.exclusive(), spec.autoDelete(), null, spec.arguments());
     }
 
+    public boolean hasPrepared() {
+        return prepared != null;
+    }
+
+    public PreparedMessages prepared() {
+        if (prepared == null) {
+            prepared = new PreparedMessages(this, acks, dequeue, consumerTimeouts, this::onRedeliveriesChanged);
+        }
+        return prepared;
+    }
+
     // ---- links to other brokers
 
     public boolean hasLinks() {
@@ -960,6 +976,9 @@ public final class Queue implements QueueContext {
         loop.assertCurrent();
         journaled.findPositions(lowest, highest, candidate, found);
         scheduled.findPositions(lowest, highest, candidate, found);
+        if (prepared != null) {
+            prepared.findPositions(candidate, found);
+        }
     }
 
     /** Updates positions after compaction; {@code relocation} returns a negative value for an unmoved record. */
@@ -973,5 +992,8 @@ public final class Queue implements QueueContext {
             moved.onMoved(from, to, share);
         });
         scheduled.move(lowest, highest, relocation, moved);
+        if (prepared != null) {
+            prepared.move(relocation, moved);
+        }
     }
 }

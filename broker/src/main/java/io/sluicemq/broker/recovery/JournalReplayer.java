@@ -10,6 +10,7 @@ import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.store.JournalReplayVisitor;
@@ -39,6 +40,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     /** Header sizes, by position, of message bodies that no commit has referenced yet. */
     private final Long2LongHashMap bodyHeaders = new Long2LongHashMap(MISSING);
     private final Map<Long, LinkRecord.Mark> marks = new TreeMap<>();
+    private final Map<Long, XaRecord.Branch> branches = new TreeMap<>();
     private long highestQueueId;
     /** The checkpoint's position, or 0 if there is none. */
     private long checkpoint;
@@ -73,6 +75,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 }
                 case CheckpointChunkType.LINK -> link(LinkRecord.decode(chunk));
                 case CheckpointChunkType.HIGHEST_QUEUE -> highestQueueId = Math.max(highestQueueId, chunk.getLong());
+                case CheckpointChunkType.XA -> xa(XaRecord.decode(chunk));
                 case CheckpointChunkType.REPAIR -> {
                     int type = chunk.get();
                     record(position, type, chunk.slice().order(chunk.order()));
@@ -95,6 +98,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 case JournalRecordType.COMMIT -> CommitRecord.read(payload, updates);
                 case JournalRecordType.QUEUE_UPDATE -> QueueUpdateRecord.read(payload, updates);
                 case JournalRecordType.LINK -> link(LinkRecord.decode(payload));
+                case JournalRecordType.XA -> xa(XaRecord.decode(payload));
                 case JournalRecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));
                 default -> throw new MalformedRecordException("unknown record type " + type);
             }
@@ -218,6 +222,30 @@ public final class JournalReplayer implements JournalReplayVisitor {
         return marks.values().stream().filter(mark -> mark.host().equals(virtualHost)).toList();
     }
 
+    private void xa(XaRecord record) {
+        highestQueueId = Math.max(highestQueueId, record.branch()); // branches and queues share their IDs
+        switch (record) {
+            case XaRecord.Branch branch when branch.state() == XaRecord.State.FORGOTTEN ->
+                branches.remove(branch.branch());
+            case XaRecord.Branch branch -> branches.put(branch.branch(), branch);
+            case XaRecord.Held held -> {
+                if (queues.get(held.queueId()) instanceof RecoveredQueue queue) {
+                    queue.messages().holds().onHeld(held);
+                }
+            }
+            case XaRecord.Resolved resolved -> {
+                if (queues.get(resolved.queueId()) instanceof RecoveredQueue queue) {
+                    queue.messages().holds().onResolved(resolved, queue.messages());
+                }
+            }
+        }
+    }
+
+    /** Returns a virtual host's XA branches, oldest first. */
+    public List<XaRecord.Branch> xaBranches(String virtualHost) {
+        return branches.values().stream().filter(each -> each.host().equals(virtualHost)).toList();
+    }
+
     private RecoveredVirtualHost host(String name) {
         return hosts.computeIfAbsent(name, each -> new RecoveredVirtualHost());
     }
@@ -295,6 +323,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
 
     /** Discards the replayed definitions after the engine has restored them, so that deleting one frees its memory. */
     public void clear() {
+        branches.clear();
         hosts.clear();
         queues.clear();
     }

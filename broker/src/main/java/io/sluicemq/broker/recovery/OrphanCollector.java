@@ -4,11 +4,15 @@ import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.store.JournalReplayVisitor;
 import io.sluicemq.store.JournalSalvage;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -27,6 +31,9 @@ final class OrphanCollector implements JournalReplayVisitor {
     final Map<Long, CommitRecord.Publish> inDoubt = new TreeMap<>();
 
     private final Set<Long> deletedQueues = new HashSet<>();
+    /** The positions that each XA branch sends. They are in doubt until a record states what became of it. */
+    private final Map<Long, List<Long>> xaSends = new HashMap<>();
+
     private final JournalSalvage salvage;
     private final JournalReplayer replayer;
     private boolean hasCheckpoint;
@@ -39,6 +46,13 @@ final class OrphanCollector implements JournalReplayVisitor {
     @Override
     public void checkpoint(long position, ByteBuffer chunk) {
         hasCheckpoint = true;
+        if (chunk.get(chunk.position()) == CheckpointChunkType.XA) {
+            JournalReplayer.decode(position, () -> {
+                if (XaRecord.decode(chunk.slice().position(1)) instanceof XaRecord.Held held) {
+                    held.sends().forEach(send -> inDoubt.remove(send.position()));
+                }
+            });
+        }
         replayer.checkpoint(position, chunk);
     }
 
@@ -65,6 +79,18 @@ final class OrphanCollector implements JournalReplayVisitor {
         } else if (type == JournalRecordType.COMMIT) {
             JournalReplayer.decode(position, () -> CommitRecord.readPublishes(
                     payload, publish -> inDoubt.remove(publish.position())));
+        } else if (type == JournalRecordType.XA) {
+            JournalReplayer.decode(position, () -> trackXa(XaRecord.decode(payload)));
+        }
+    }
+
+    private void trackXa(XaRecord record) {
+        List<Long> positions = xaSends.computeIfAbsent(record.branch(), _ -> new ArrayList<>());
+        if (record instanceof XaRecord.Held held) {
+            held.sends().forEach(send -> positions.add(send.position()));
+        } else {
+            positions.forEach(inDoubt::remove);
+            xaSends.remove(record.branch());
         }
     }
 

@@ -18,6 +18,7 @@ import io.sluicemq.api.ProducerCredits;
 import io.sluicemq.api.SessionListener;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.XaSession;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.link.LinkOperations;
@@ -56,6 +57,7 @@ import io.sluicemq.broker.vhost.QueueOwner;
 import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
+import io.sluicemq.broker.xa.ServerXaSession;
 import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.HashSet;
@@ -696,6 +698,11 @@ public final class ServerSession
     @Override
     public Transaction beginTransaction(Consumer<String> onTimeout) {
         return new LocalTransaction(this, context, onTimeout);
+    }
+
+    @Override
+    public XaSession openXa() {
+        return new ServerXaSession(host.xa(), this, context, user());
     }
 
     @Override

@@ -22,7 +22,6 @@ import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.DeadLetterMark;
@@ -93,6 +92,9 @@ public final class LocalTransaction implements Transaction {
     private final LoopContext here;
     private final TransactionIdleTimer idleTimer;
     private TransactionBuffer uncommitted;
+    /** Set if an XA branch takes over the admitted commit. */
+    private Consumer<AdmittedTransaction> onAdmitted;
+
     private List<PendingSettlement> settlements = new ArrayList<>();
 
     public LocalTransaction(Owner session, LoopContext here, Consumer<String> onTimeout) {
@@ -186,6 +188,19 @@ public final class LocalTransaction implements Transaction {
         }
         session.admission().submit(
                 new CommitRequest(buffer, all, batches, acks, callback, demandByExchange(all)), this, sinceNanos);
+    }
+
+    /**
+     * Runs the part of a commit that can wait or fail, and leaves the rest to the caller. Ends this transaction.
+     *
+     * @param pageOut whether the outcome may take long, so that the messages should leave memory
+     */
+    public void admit(boolean pageOut, Consumer<AdmittedTransaction> admitted, Consumer<BrokerError> failed) {
+        onAdmitted = admitted;
+        if (pageOut) {
+            uncommitted.pageOutUnlessSmall();
+        }
+        commit(Callback.then(() -> {}, failed));
     }
 
     @Override
@@ -484,6 +499,12 @@ public final class LocalTransaction implements Transaction {
         }
 
         private void finish() {
+            if (onAdmitted != null) {
+                request.buffer.onAbort(null);
+                onAdmitted.accept(new AdmittedTransaction(
+                        here, request, request.buffer, all, queue -> batches.get(queue).messages()));
+                return;
+            }
             request.buffer.onCommitted();
             apply();
         }
@@ -512,6 +533,9 @@ public final class LocalTransaction implements Transaction {
                 if (!all.get(next).appendBody(journal)) {
                     return false;
                 }
+            }
+            if (onAdmitted != null) {
+                return true;
             }
             List<CommitRecord.Publish> published = new ArrayList<>();
             for (PendingPublish publish : all) {
@@ -557,20 +581,7 @@ public final class LocalTransaction implements Transaction {
 
         private void apply() {
             request.transferCapacity(here.loop);
-            for (QueueBatch share : batches.values()) {
-                here.counters.published += share.publishes.size();
-            }
-            long now = here.loop.currentTimeMillis();
-            for (PendingPublish publish : all) {
-                if (publish.message() == null) {
-                    continue;
-                }
-                publish.message().published(now);
-                if (publish.route.size() > 1) {
-                    publish.message().share(new SharedMessageState(publish.route.targets()));
-                    here.memory.charge(publish.sizeBytes());
-                }
-            }
+            all.forEach(publish -> publish.onCommitted(here));
             for (int i = 0; i < request.targets().length; i++) {
                 QueueProxy proxy = request.targets()[i];
                 QueueBatch part = batches.get(proxy);

@@ -4,8 +4,10 @@ import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageCapacityCharge;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.queue.Queue;
@@ -133,6 +135,18 @@ final class PendingPublish implements CommittedMessage {
         return new CommitRecord.Publish(
                 bodyPosition, bodyRecordBytes, metadata.priority(), metadata.bodyBytes(), nowMillis,
                 metadata.ttlMillis(), metadata.notBeforeMillis(), route.journaledIds());
+    }
+
+    /** Call before the queues receive the message. */
+    void onCommitted(LoopContext here) {
+        here.counters.published += route.size();
+        if (message != null) {
+            message.published(here.loop.currentTimeMillis());
+            if (route.size() > 1) {
+                message.share(new SharedMessageState(route.targets()));
+                here.memory.charge(sizeBytes());
+            }
+        }
     }
 
     /** Call once the queues have the message. Until then, compaction could not move its records. */

@@ -97,6 +97,17 @@ final class TransactionBuffer {
         }
     }
 
+    /** Pages out as much as the journal accepts now. */
+    void pageOutUnlessSmall() {
+        if (pageableBytes > MAX_RESIDENT_BYTES_WHEN_TIGHT) {
+            pageOut();
+        }
+    }
+
+    long memoryBytes() {
+        return memoryBytes;
+    }
+
     private long maxResidentBytes() {
         return Math.min(
                 here.memory.budget().budgetBytes() / RESIDENT_BUDGET_DIVISOR,

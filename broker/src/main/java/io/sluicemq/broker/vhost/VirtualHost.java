@@ -29,6 +29,7 @@ import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
+import io.sluicemq.broker.xa.XaResourceManager;
 import io.vavr.collection.HashMap;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -51,6 +52,7 @@ public final class VirtualHost implements RoutingView {
     private final String name;
     private final String nodeId;
     private final ReplyRoutes replyRoutes;
+    private final XaResourceManager xa;
     private final SnapshotRef<RoutingTable<QueueProxy>> table = new SnapshotRef<>(RoutingTable.withDefaults());
     private final TopologyWriter topology;
     private final ResourceQuotas usage = new ResourceQuotas();
@@ -98,6 +100,7 @@ public final class VirtualHost implements RoutingView {
         this.nodeId = brokerId + ":" + name;
         this.replyRoutes = new ReplyRoutes(this);
         this.home = home;
+        this.xa = new XaResourceManager(name, home, contexts, queueIds::getAndIncrement);
         this.config = config;
         this.queueIds = queueIds;
         this.contexts = contexts;
@@ -153,6 +156,10 @@ public final class VirtualHost implements RoutingView {
     /** Identifies this virtual host to linked brokers. */
     public String nodeId() {
         return nodeId;
+    }
+
+    public XaResourceManager xa() {
+        return xa;
     }
 
     public ReplyRoutes replyRoutes() {

@@ -46,6 +46,7 @@ public final class VirtualHostDeletion {
     private CompletableFuture<Void> removeAll() {
         TopologyWriter topology = host.topology();
         return forEach(() -> host.table().queues(), proxy -> proxy.run(home, proxy.queue()::remove))
+                .thenCompose(_ -> host.xa().clear())
                 .thenCompose(_ -> awaitDurable())
                 .thenCompose(_ -> forEach(this::bindings, each -> topology.publishRemoval(host.table().unbind(each))))
                 .thenCompose(_ -> forEach(() -> host.table().exchanges(),

@@ -20,6 +20,7 @@ import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.memory.UnsentMessageBudget;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueBrokerServices;
@@ -366,6 +367,11 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
         @Override
         public void recordTransfers(LinkRecord.Transfers transfers) {
             context.journal().append(transfers);
+        }
+
+        @Override
+        public void recordXa(XaRecord record) {
+            context.journal().append(record);
         }
 
         @Override

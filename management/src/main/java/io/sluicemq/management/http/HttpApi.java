@@ -66,6 +66,7 @@ public final class HttpApi {
         routes.addAll(new FlowControlHttpRoutes(broker, snapshots, server).routes());
         LinkHttpRoutes links = new LinkHttpRoutes(broker, server);
         routes.addAll(links.routes());
+        routes.addAll(new XaHttpRoutes(broker).routes());
         routes.addAll(new FlowMapHttpRoutes(broker, snapshots, links).routes());
         routes.addAll(new ClusterHttpRoutes(server).routes());
         routes.addAll(extraRoutes);

@@ -17,6 +17,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
 import org.agrona.collections.LongHashSet;
 
@@ -41,6 +42,7 @@ public final class RecoveredMessages {
     private Map<Long, MessageCapacityCharge> charges = Map.of();
     private final Map<Long, DeadLetterEvent.Reason> deadLetterMarks = new HashMap<>(0);
     private final List<RecoveredDeadLetter> deadLetters = new ArrayList<>(0);
+    private final RecoveredHolds holds = new RecoveredHolds();
     private boolean queueDeleted;
 
     /** A message that had left the queue but had not reached its dead-letter target. */
@@ -179,8 +181,15 @@ public final class RecoveredMessages {
     public void finish(LongUnaryOperator moves, boolean anyMoves, RecordRetainer out) {
         if (queueDeleted) {
             transfers = null;
+            holds.byBranch().clear();
         } else if (transfers != null) {
-            finishTransfers(moves);
+            transfers.finish(position -> finalPosition(position, moves));
+            markDue(moves, position -> transfers.at(position) != null);
+        }
+        if (!holds.byBranch().isEmpty()) {
+            holds.finish(position -> finalPosition(position, moves));
+            holds.sends().forEach(send -> out.retain(send.location, send.share()));
+            markDue(moves, holds.acknowledged()::containsKey);
         }
         LongHashSet duplicates = new LongHashSet();
         possibleDuplicates.forEachLong(position -> duplicates.add(finalPosition(position, moves)));
@@ -276,6 +285,7 @@ public final class RecoveredMessages {
     public void forEachPosition(LongConsumer action) {
         forEachReady((position, share, headerBytes, bodyBytes, expires, message) -> action.accept(position));
         scheduled.forEach(entry -> action.accept(entry.location));
+        holds.sends().forEach(send -> action.accept(send.location));
         deadLetters.forEach(each -> action.accept(each.entry.location));
     }
 
@@ -293,6 +303,7 @@ public final class RecoveredMessages {
                 charges.put(position, charge);
             }
         });
+        holds.sends().forEach(send -> send.charge = lookup.chargeOf(send.location, send.metadata().sizeBytes()));
         scheduled.forEach(entry -> entry.charge = lookup.chargeOf(entry.location, entry.sizeBytes()));
         deadLetters.forEach(each -> each.entry.charge = lookup.chargeOf(each.entry.location, each.entry.sizeBytes()));
     }
@@ -333,7 +344,7 @@ public final class RecoveredMessages {
     }
 
     public long size() {
-        long count = (long) scheduled.size() + deadLetters.size();
+        long count = (long) scheduled.size() + deadLetters.size() + holds.sends().size();
         for (PagedIndex index : levels) {
             count += index == null ? 0 : index.size();
         }
@@ -352,12 +363,15 @@ public final class RecoveredMessages {
         return transfers;
     }
 
-    private void finishTransfers(LongUnaryOperator moves) {
-        transfers.finish(position -> finalPosition(position, moves));
-        // A scheduled message that a link has sent was already due.
+    public RecoveredHolds holds() {
+        return holds;
+    }
+
+    /** A scheduled message that was sent to a link or a consumer was already due. */
+    private void markDue(LongUnaryOperator moves, LongPredicate sent) {
         List<ScheduledMessage> unsent = new ArrayList<>();
         for (ScheduledMessage each : scheduled) {
-            if (transfers.at(finalPosition(each.location, moves)) == null) {
+            if (!sent.test(finalPosition(each.location, moves))) {
                 unsent.add(each);
             } else {
                 add(each.level, each.location, each.share, each.headerBytes, each.bodyBytes, each.expiresAtMillis);

@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.context;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Message;
 import io.sluicemq.broker.journal.LinkRecord;
+import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import java.io.IOException;
 
@@ -64,6 +65,8 @@ public interface QueueJournal {
     }
 
     void recordTransfers(LinkRecord.Transfers transfers);
+
+    void recordXa(XaRecord record);
 
     /** Runs {@code task} when everything recorded so far is durable. May be called without a journal. */
     void whenDurable(Runnable task);

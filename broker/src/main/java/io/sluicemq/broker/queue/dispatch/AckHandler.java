@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.dispatch;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.Message;
 import io.sluicemq.api.RemovalReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -144,6 +145,30 @@ public final class AckHandler {
             case RETURNED -> acquiredBefore && consumer.hasDemand();
             default -> false;
         };
+    }
+
+    /** Makes a paged message unacknowledged without a consumer, because a recovered XA branch has consumed it. */
+    public QueueEntry holdRecovered(int level, long sequence, Message placeholder) {
+        QueueEntry entry = pager.extract(level, sequence, placeholder);
+        pending.onRemoved(entry);
+        entry.markDelayed();
+        unacked.add(entry);
+        queue.metrics().addCounts(0, 0, 1);
+        return entry;
+    }
+
+    /** Removes or requeues an entry from {@link #holdRecovered}. The caller must dispatch afterwards. */
+    public void settleRecovered(QueueEntry entry, boolean commit) {
+        unacked.remove(entry);
+        queue.metrics().addCounts(0, 0, -1);
+        if (queue.isRemoved()) {
+            dequeue.remove(entry, RemovalReason.QUEUE_DELETED, true, null);
+        } else if (commit) {
+            rates.countAcknowledged();
+            dequeue.remove(entry, RemovalReason.ACKNOWLEDGED, false, null);
+        } else if (countFailure(entry, null)) {
+            requeue(entry);
+        }
     }
 
     private static boolean isUndeliverableHere(Outcome outcome) {

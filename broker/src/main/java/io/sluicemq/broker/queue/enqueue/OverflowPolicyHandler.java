@@ -112,6 +112,13 @@ public final class OverflowPolicyHandler {
         return rejection;
     }
 
+    /** Renews a promise after a restart, even if it exceeds the limit. */
+    public void restorePromise(List<CommittedMessage> messages) {
+        if (limit.rejects()) {
+            limit.promise(messages);
+        }
+    }
+
     public void withdraw(List<CommittedMessage> messages) {
         if (limit.rejects()) {
             limit.withdraw(messages);

@@ -29,6 +29,7 @@ final class Amqp010Handshake implements LoginSequence.Listener {
     private final Amqp010Connection connection;
     private final ProtocolSettings settings;
     private final LoginSequence login;
+    private final String brokerId;
 
     private @Nullable StructType expected;
     private String product = "";
@@ -40,6 +41,7 @@ final class Amqp010Handshake implements LoginSequence.Listener {
     Amqp010Handshake(Amqp010Connection connection, ProtocolContext context) {
         this.connection = connection;
         this.settings = context.settings();
+        this.brokerId = context.broker().brokerId();
         this.login = new LoginSequence(connection, context.broker(), context.authenticator());
         this.frameMax = Math.clamp(settings.frameMax(), SegmentFrames.MIN_FRAME_MAX, SegmentFrames.MAX_FRAME_MAX);
         this.channelMax = lower(settings.channelMax(), MAX_UINT16);
@@ -68,6 +70,7 @@ final class Amqp010Handshake implements LoginSequence.Listener {
                 "product", "SluiceMQ",
                 "version", settings.version(),
                 "platform", "Java",
+                "qpid.federation_tag", brokerId,
                 "qpid.features", List.of("qpid.jms-selector"),
                 "qpid.queue_lifetime_supported", "true");
         connection.out().writeCharSequence(Amqp010Provider.PROTOCOL_HEADER, ISO_8859_1);

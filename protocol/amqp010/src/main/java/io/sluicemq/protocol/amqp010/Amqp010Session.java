@@ -59,11 +59,12 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
     private final OutgoingTransfers outgoing;
     private final SubscriptionCommands subscriptions;
     private final TopologyCommands topology;
+    private final DtxCommands dtx;
 
     private boolean open = true;
     private boolean detaching;
     private boolean hasCommandPoint;
-    /** Whether tx.select has arrived; it may still be parked. */
+    /** Whether tx.select or dtx.select has arrived; it may still be parked. */
     private boolean transactional;
     /** Whether the last frame of the latest command is outstanding. */
     private boolean receiving;
@@ -81,6 +82,7 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
         this.outgoing = new OutgoingTransfers(this, connection);
         this.incoming = new IncomingTransfers(this, connection, outgoing);
         this.subscriptions = new SubscriptionCommands(this, outgoing);
+        this.dtx = new DtxCommands(this);
         this.topology = new TopologyCommands(this, connection.session());
     }
 
@@ -94,6 +96,10 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
 
     CommandQueue<SessionInput> commands() {
         return commands;
+    }
+
+    DtxCommands dtx() {
+        return dtx;
     }
 
     TopologyCommands topology() {
@@ -231,7 +237,7 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
         } else if (fields.type() == StructType.EXECUTION_SYNC) {
             completions.completeInOrder(completions.register(true));
         } else {
-            transactional |= fields.type() == StructType.TX_SELECT;
+            transactional |= fields.type() == StructType.TX_SELECT || fields.type() == StructType.DTX_SELECT;
             boolean overtakes = commands.mayAcknowledgeNow() && mayOvertakeTransfers(fields.type());
             SessionInput command = new SessionInput.Command(completions.register(fields.isSync()), fields);
             queuedCommands++;
@@ -321,7 +327,7 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
                         command.number("error-code"));
                 detach();
             }
-            default -> fail(id, ExecutionError.COMMAND_INVALID, "unexpected " + command.type());
+            default -> dtx.execute(id, command);
         }
     }
 
@@ -463,6 +469,7 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
             incoming.discard();
             subscriptions.cancelAll();
             outgoing.release();
+            dtx.close();
         });
     }
 

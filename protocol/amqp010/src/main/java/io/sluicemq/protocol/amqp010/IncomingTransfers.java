@@ -6,6 +6,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.XaId;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
 import io.sluicemq.protocol.amqp010.codec.SegmentFrames;
@@ -149,7 +150,10 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
                 new TransferCompletion(transfer.id(), transfer.fields().number("accept-mode") == 0);
         SessionTransaction<Subscription> transaction = outgoing.transaction();
         int queues;
-        if (transaction == null) {
+        if (session.dtx().current() instanceof XaId xid) {
+            onPublished(message);
+            queues = session.dtx().xa().publish(xid, message, null);
+        } else if (transaction == null) {
             queues = publish(message, completion);
         } else {
             onPublished(message);

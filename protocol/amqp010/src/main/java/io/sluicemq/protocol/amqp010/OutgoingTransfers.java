@@ -6,6 +6,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.DeliveryConstraint;
+import io.sluicemq.api.XaId;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.StructType;
 import io.sluicemq.protocol.common.consumer.SessionTransaction;
@@ -123,7 +124,12 @@ final class OutgoingTransfers {
 
     void accept(long id, long[] bounds) {
         SessionTransaction<Subscription> current = transaction;
-        if (current == null) {
+        if (session.dtx().current() instanceof XaId xid) {
+            List<Delivery> accepted = new ArrayList<>();
+            remove(unacked, bounds, (_, delivery, _) -> accepted.add(delivery));
+            session.dtx().xa().acknowledge(xid, accepted, _ -> false);
+            session.complete(id);
+        } else if (current == null) {
             settle(id, bounds, Outcome.ACCEPTED);
         } else {
             remove(unacked, bounds, current::addAck);

@@ -17,6 +17,7 @@ import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
 import io.sluicemq.api.ProducerCredits;
 import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.XaSession;
 import io.sluicemq.base.Loop;
 import io.sluicemq.testkit.ManualLoop;
 import java.nio.charset.StandardCharsets;
@@ -652,5 +653,10 @@ final class StubBrokerSession implements Broker, BrokerSession {
     @Override
     public void deferBlockedPublishes(Duration delay) {
         throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public XaSession openXa() {
+        throw new AssertionError("AMQP 0-9-1 has no XA");
     }
 }

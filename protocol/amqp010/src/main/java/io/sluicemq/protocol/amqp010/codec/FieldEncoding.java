@@ -12,7 +12,7 @@ record FieldEncoding(int fixedBytes, int prefixBytes) {
             case "uint32" -> new FieldEncoding(4, 0);
             case "uint64" -> new FieldEncoding(8, 0);
             case "uuid" -> new FieldEncoding(16, 0);
-            case "str8" -> new FieldEncoding(0, 1);
+            case "str8", "vbin8" -> new FieldEncoding(0, 1);
             case "str16", "vbin16", "sequence-set", "struct16" -> new FieldEncoding(0, 2);
             case "vbin32", "map", "array", "struct32" -> new FieldEncoding(0, 4);
             default -> throw new IllegalArgumentException("unknown type " + type);

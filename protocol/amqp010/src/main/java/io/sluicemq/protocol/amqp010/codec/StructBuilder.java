@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 public final class StructBuilder {
 
     private static final int STR16 = 0x95;
+    private static final int STRUCT32 = 0xAB;
 
     private final StructType type;
     private final Map<Integer, byte[]> values = new TreeMap<>();
@@ -75,6 +76,13 @@ public final class StructBuilder {
             byte[] bytes = element.getBytes(UTF_8);
             out.writeShort(bytes.length).writeBytes(bytes);
         }
+        return set(name, ByteBufUtil.getBytes(out));
+    }
+
+    /** Sets an array of struct32. */
+    public StructBuilder setStructs(String name, List<StructBuilder> value) {
+        ByteBuf out = Unpooled.buffer().writeByte(STRUCT32).writeInt(value.size());
+        value.stream().map(StructBuilder::encode).forEach(bytes -> out.writeInt(bytes.length).writeBytes(bytes));
         return set(name, ByteBufUtil.getBytes(out));
     }
 

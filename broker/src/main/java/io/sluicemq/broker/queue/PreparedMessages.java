@@ -1,0 +1,169 @@
+package io.sluicemq.broker.queue;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.journal.XaRecord;
+import io.sluicemq.broker.queue.checkpoint.RecoveredHolds;
+import io.sluicemq.broker.queue.dispatch.AckHandler;
+import io.sluicemq.broker.queue.dispatch.ConsumerTimeoutMonitor;
+import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
+import io.sluicemq.broker.queue.entry.CommittedMessage;
+import io.sluicemq.broker.queue.entry.PreparedSend;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.pending.DequeueHandler;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
+import java.util.function.LongUnaryOperator;
+import java.util.stream.Stream;
+
+/**
+ * The messages that one queue holds for prepared XA branches. The queue journals them itself, so that its records,
+ * checkpoints and compaction moves are ordered. Acknowledged messages stay among the queue's unacknowledged ones.
+ */
+@LoopOwned
+public final class PreparedMessages {
+
+    /** Keeps the records small enough for the space that a full journal has in reserve. */
+    private static final int ENTRIES_PER_RECORD = 32;
+
+    /** @param recovered whether this queue, instead of a session, owns the capacity and the deliveries */
+    private record Hold(List<PreparedSend> sends, List<QueueEntry> acknowledged, boolean reserved, boolean recovered) {}
+
+    private final Queue queue;
+    private final AckHandler acks;
+    private final DequeueHandler dequeue;
+    private final ConsumerTimeoutMonitor timeouts;
+    private final Runnable onRequeued;
+    /** A branch has one hold for each session that took part in it. */
+    private final Map<Long, List<Hold>> byBranch = new LinkedHashMap<>();
+
+    PreparedMessages(
+            Queue queue, AckHandler acks, DequeueHandler dequeue, ConsumerTimeoutMonitor timeouts,
+            Runnable onRequeued) {
+        this.queue = queue;
+        this.acks = acks;
+        this.dequeue = dequeue;
+        this.timeouts = timeouts;
+        this.onRequeued = onRequeued;
+    }
+
+    /** Takes over the records of promised messages; {@code reserved} is as for {@link Queue#enqueue}. */
+    public void hold(long branch, List<CommittedMessage> messages, boolean reserved, List<QueueEntry> acknowledged) {
+        List<PreparedSend> sends = messages.stream().map(each -> new PreparedSend(each, queue.isJournaled())).toList();
+        Hold hold = new Hold(sends, acknowledged, reserved, false);
+        byBranch.computeIfAbsent(branch, _ -> new ArrayList<>(1)).add(hold);
+        acknowledged.forEach(timeouts::onSettled);
+        encode(branch, hold, queue.journal()::recordXa);
+    }
+
+    /** Applies the outcome. For a commit, the sessions must have settled their deliveries first. */
+    public void resolve(long branch, boolean commit) {
+        List<Hold> holds = byBranch.remove(branch);
+        if (queue.isJournaled()) {
+            queue.journal().recordXa(
+                    new XaRecord.Resolved(branch, queue.id(), commit, queue.loop().currentTimeMillis()));
+        }
+        for (Hold hold : holds) {
+            if (hold.recovered) {
+                hold.acknowledged.forEach(entry -> acks.settleRecovered(entry, commit));
+                onRequeued.run();
+            }
+            if (commit) {
+                queue.enqueuePromised(Collections.unmodifiableList(hold.sends), hold.reserved);
+            } else {
+                discard(hold);
+            }
+        }
+    }
+
+    private void discard(Hold hold) {
+        queue.withdraw(Collections.unmodifiableList(hold.sends));
+        for (PreparedSend send : hold.sends) {
+            dequeue.removeFromJournal(send.location, send.share(), true, null);
+            if (hold.recovered) {
+                dequeue.releaseAccounts(send.metadata().sizeBytes(), send.charge);
+            }
+        }
+    }
+
+    /** Counts the sends against the queue's limits again, and hides the acknowledged messages from consumers. */
+    void restore(RecoveredHolds recovered, ReadyMessages ready, OverflowPolicyHandler overflow) {
+        recovered.byBranch().forEach((branch, hold) -> {
+            byBranch.put(branch, List.of(new Hold(hold.sends(), new ArrayList<>(), true, true)));
+            hold.sends().forEach(send -> queue.account().addUnreserved(send.metadata().sizeBytes(), 1));
+            overflow.restorePromise(Collections.unmodifiableList(hold.sends()));
+        });
+        Map<Long, Long> branches = recovered.acknowledged();
+        for (int level = 0; level < ready.levels() && !branches.isEmpty(); level++) {
+            if (ready.hasPaged(level)) {
+                hide(level, ready.paged(level), branches);
+            }
+        }
+    }
+
+    private void hide(int level, PagedIndex index, Map<Long, Long> branches) {
+        Map<Long, Message> found = new LinkedHashMap<>();
+        long[] next = {index.firstSequence()}; // a recovered index has no gaps
+        index.forEach((position, _, headerBytes, bodyBytes, _, _) -> {
+            if (branches.containsKey(position)) {
+                found.put(next[0], Message.placeholder(level, headerBytes, bodyBytes));
+            }
+            next[0]++;
+        });
+        found.forEach((sequence, placeholder) -> {
+            QueueEntry entry = acks.holdRecovered(level, sequence, placeholder);
+            byBranch.get(branches.get(entry.position)).getFirst().acknowledged.add(entry);
+        });
+    }
+
+    /** Reports the records that a checkpoint needs. */
+    public void snapshot(Consumer<XaRecord> out) {
+        byBranch.forEach((branch, holds) -> holds.forEach(hold -> encode(branch, hold, out)));
+    }
+
+    private void encode(long branch, Hold hold, Consumer<XaRecord> out) {
+        List<XaRecord.Send> sends = hold.sends.stream()
+                .filter(send -> send.location >= 0 && !PagedIndex.isTransient(send.location))
+                .map(PreparedSend::toRecord)
+                .toList();
+        List<Long> positions =
+                hold.acknowledged.stream().filter(QueueEntry::isJournaled).map(QueueEntry::position).toList();
+        for (int from = 0; from < Math.max(sends.size(), positions.size()); from += ENTRIES_PER_RECORD) {
+            out.accept(new XaRecord.Held(branch, queue.id(), slice(sends, from), slice(positions, from)));
+        }
+    }
+
+    private static <T> List<T> slice(List<T> all, int from) {
+        return all.subList(Math.min(from, all.size()), Math.min(from + ENTRIES_PER_RECORD, all.size()));
+    }
+
+    void findPositions(LongPredicate candidate, LongConsumer found) {
+        sendsWithRecord().mapToLong(send -> PagedIndex.position(send.location)).filter(candidate).forEach(found);
+    }
+
+    void move(LongUnaryOperator relocation, PagedIndex.RelocationListener moved) {
+        sendsWithRecord().forEach(send -> {
+            long from = PagedIndex.position(send.location);
+            long to = relocation.applyAsLong(from);
+            if (to >= 0) {
+                moved.onMoved(from, to, send.share());
+                send.location += to - from;
+            }
+        });
+    }
+
+    private Stream<PreparedSend> sendsWithRecord() {
+        return byBranch.values().stream()
+                .flatMap(List::stream)
+                .flatMap(hold -> hold.sends.stream())
+                .filter(send -> send.location >= 0);
+    }
+}

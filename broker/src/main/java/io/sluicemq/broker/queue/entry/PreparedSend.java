@@ -1,0 +1,67 @@
+package io.sluicemq.broker.queue.entry;
+
+import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.broker.journal.XaRecord;
+
+/** One queue's reference to a message that a prepared XA branch sends. Owned by the queue's loop. */
+public final class PreparedSend implements CommittedMessage {
+
+    private final Message message;
+    private final Metadata metadata;
+    private final int share;
+    /** A paged index location; changed by compaction. */
+    public long location;
+
+    public MessageCapacityCharge charge;
+
+    public PreparedSend(CommittedMessage source, boolean journaledQueue) {
+        this.message = source.message();
+        this.metadata = source.metadata();
+        this.share = source.share(journaledQueue);
+        this.location = source.location(journaledQueue);
+        this.charge = source.charge();
+    }
+
+    public PreparedSend(XaRecord.Send send) {
+        this.message = null;
+        this.metadata = new Metadata(
+                send.headerBytes(), send.bodyBytes(), send.priority(), send.ttlMillis(), send.notBeforeMillis(), null);
+        this.share = send.share();
+        this.location = send.position();
+    }
+
+    public XaRecord.Send toRecord() {
+        return new XaRecord.Send(location, share, metadata.headerBytes(), metadata.bodyBytes(), metadata.priority(),
+                metadata.ttlMillis(), metadata.notBeforeMillis());
+    }
+
+    @Override
+    public Message message() {
+        return message;
+    }
+
+    @Override
+    public Metadata metadata() {
+        return metadata;
+    }
+
+    @Override
+    public MessageCapacityCharge charge() {
+        return charge;
+    }
+
+    @Override
+    public long location(boolean journaledQueue) {
+        return location;
+    }
+
+    @Override
+    public int share(boolean journaledQueue) {
+        return share;
+    }
+
+    public int share() {
+        return share;
+    }
+}

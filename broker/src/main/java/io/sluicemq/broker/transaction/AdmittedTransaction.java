@@ -1,0 +1,66 @@
+package io.sluicemq.broker.transaction;
+
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.admission.NetAdmissionRequest;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.entry.CommittedMessage;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+
+/** A transaction whose capacity is reserved and whose bodies are journaled, so that its commit cannot wait or fail. */
+@LoopOwned
+public final class AdmittedTransaction {
+
+    private final LoopContext here;
+    private final NetAdmissionRequest request;
+    private final TransactionBuffer buffer;
+    private final List<PendingPublish> publishes;
+    private final Function<QueueProxy, List<CommittedMessage>> batches;
+
+    AdmittedTransaction(
+            LoopContext here, NetAdmissionRequest request, TransactionBuffer buffer, List<PendingPublish> publishes,
+            Function<QueueProxy, List<CommittedMessage>> batches) {
+        this.here = here;
+        this.request = request;
+        this.buffer = buffer;
+        this.publishes = publishes;
+        this.batches = batches;
+    }
+
+    /** One queue's messages, and whether capacity is reserved for them in its account. */
+    public record Batch(List<CommittedMessage> messages, boolean reserved) {}
+
+    /** The caller must pass each batch to its queue, which takes over its records and its promise. */
+    public Map<Queue, Batch> batches() {
+        Map<Queue, Batch> all = new LinkedHashMap<>();
+        for (int i = 0; i < request.targets().length; i++) {
+            QueueProxy target = request.targets()[i];
+            all.put(target.queue(), new Batch(batches.apply(target), request.isReserved(i)));
+        }
+        return all;
+    }
+
+    /** Call once the queues have their batches. */
+    public void onHeld() {
+        publishes.forEach(publish -> publish.onEnqueued(here.journal()));
+    }
+
+    public long memoryBytes() {
+        return buffer.memoryBytes();
+    }
+
+    /** Call before the deliveries are settled and the queues apply the outcome. */
+    public void complete(boolean commit) {
+        buffer.onCommitted(); // the queues own the records in either case
+        if (commit) {
+            request.transferCapacity(here.loop);
+            publishes.forEach(publish -> publish.onCommitted(here));
+        } else {
+            request.release(here.loop, null);
+        }
+    }
+}

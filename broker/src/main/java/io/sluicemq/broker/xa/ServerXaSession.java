@@ -1,0 +1,222 @@
+package io.sluicemq.broker.xa;
+
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.Producer;
+import io.sluicemq.api.XaId;
+import io.sluicemq.api.XaResult;
+import io.sluicemq.api.XaSession;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.transaction.LocalTransaction;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
+/** Buffers a session's work on its own loop, and forwards its requests to the resource manager's loop. */
+@LoopOwned
+public final class ServerXaSession implements XaSession {
+
+    final XaResourceManager manager;
+    final LocalTransaction.Owner owner;
+    final LoopContext here;
+    private final String user;
+    private final Map<XaId, XaParticipant> participants = new LinkedHashMap<>();
+    /** The branches that this session is preparing, which may wait for capacity. */
+    private final List<XaId> preparing = new ArrayList<>(0);
+
+    private XaId current;
+    private boolean closed;
+
+    public ServerXaSession(XaResourceManager manager, LocalTransaction.Owner owner, LoopContext here, String user) {
+        this.manager = manager;
+        this.owner = owner;
+        this.here = here;
+        this.user = user;
+    }
+
+    @Override
+    public void start(XaId xid, StartMode mode, long timeoutMillis, Consumer<XaResult> callback) {
+        XaParticipant existing = participants.get(xid);
+        XaParticipant participant = existing != null ? existing : new XaParticipant(this, xid);
+        participants.put(xid, participant);
+        participant.associations++;
+        XaId previous = current;
+        current = xid;
+        Consumer<XaResult> reply = reply(result -> {
+            if (!result.isOk()) {
+                if (existing == null) {
+                    participant.complete(false);
+                    participant.returnDeliveries();
+                }
+                dissociate(participant);
+                current = current == null && isAssociated(previous) ? previous : current;
+            }
+            callback.accept(result);
+        });
+        manager.execute(() -> reply.accept(manager.start(xid, user, mode, timeoutMillis, participant)));
+    }
+
+    @Override
+    public void end(XaId xid, EndMode mode, Consumer<XaResult> callback) {
+        XaParticipant participant = participants.get(xid);
+        if (isAssociated(xid)) {
+            participant.restartIdleTimeout();
+            dissociate(participant);
+        }
+        request(xid, callback, (branch, reply) -> reply.accept(branch.end(participant, mode)));
+    }
+
+    private void dissociate(XaParticipant participant) {
+        participant.associations = Math.max(0, participant.associations - 1);
+        if (participant.associations == 0 && participant.xid.equals(current)) {
+            current = null;
+        }
+        removeIfUnused(participant);
+    }
+
+    void removeIfUnused(XaParticipant participant) {
+        if (participant.associations == 0 && participant.isCompleted()) {
+            participants.remove(participant.xid, participant);
+        }
+    }
+
+    @Override
+    public XaId current() {
+        return current;
+    }
+
+    @Override
+    public boolean isAssociated(XaId xid) {
+        return participants.get(xid) instanceof XaParticipant participant && participant.associations > 0;
+    }
+
+    @Override
+    public int publish(XaId xid, Message message, Producer producer) {
+        if (acceptsWork(xid)) {
+            return participants.get(xid).publish(message, producer);
+        }
+        // The message still spends its producer's credit.
+        LocalTransaction discarded = new LocalTransaction(owner, here, _ -> {});
+        int queues = discarded.publish(message, producer);
+        discarded.rollback();
+        return isAssociated(xid) ? queues : 0;
+    }
+
+    @Override
+    public void acknowledge(XaId xid, List<Delivery> deliveries, Predicate<List<Delivery>> onRollback) {
+        List<Delivery> copy = List.copyOf(deliveries);
+        Runnable undo = () -> {
+            if (closed || !onRollback.test(copy)) {
+                copy.forEach(delivery -> delivery.settle(Delivery.Outcome.REQUEUED));
+            }
+        };
+        if (!acceptsWork(xid)) {
+            undo.run();
+        } else if (!copy.isEmpty()) {
+            participants.get(xid).acknowledge(copy, undo);
+        }
+    }
+
+    private boolean acceptsWork(XaId xid) {
+        boolean accepts = isAssociated(xid) && participants.get(xid).isOpen();
+        if (!accepts) {
+            fail(xid, "it received work outside start and end");
+        }
+        return accepts;
+    }
+
+    @Override
+    public void fail(XaId xid, String reason) {
+        manager.execute(() -> {
+            if (manager.find(xid, user) instanceof XaBranch branch) {
+                branch.abort(XaResult.Code.XA_RBROLLBACK, reason);
+            }
+        });
+    }
+
+    /** Runs an action on the resource manager's loop if the participant still belongs to a branch. */
+    void withBranch(XaParticipant participant, Consumer<XaBranch> action) {
+        manager.execute(() -> {
+            if (manager.find(participant.xid, user) instanceof XaBranch branch && branch.includes(participant)) {
+                action.accept(branch);
+            }
+        });
+    }
+
+    @Override
+    public void prepare(XaId xid, Consumer<XaResult> callback) {
+        prepare(xid, false, callback);
+    }
+
+    private void prepare(XaId xid, boolean onePhase, Consumer<XaResult> callback) {
+        preparing.add(xid);
+        Consumer<XaResult> done = result -> {
+            preparing.remove(xid);
+            callback.accept(result);
+        };
+        request(xid, done, (branch, reply) -> branch.prepare(onePhase, reply));
+    }
+
+    @Override
+    public void commit(XaId xid, boolean onePhase, Consumer<XaResult> callback) {
+        if (onePhase) {
+            prepare(xid, true, callback);
+        } else {
+            request(xid, callback, XaBranch::commit);
+        }
+    }
+
+    @Override
+    public void rollback(XaId xid, Consumer<XaResult> callback) {
+        XaParticipant participant = participants.get(xid);
+        while (isAssociated(xid)) {
+            dissociate(participant);
+        }
+        fail(xid, "the client requested it"); // ends a prepare that waits for capacity
+        request(xid, callback, XaBranch::rollback);
+    }
+
+    @Override
+    public void forget(XaId xid, Consumer<XaResult> callback) {
+        request(xid, callback, XaBranch::forget);
+    }
+
+    @Override
+    public void recover(Consumer<List<XaId>> callback) {
+        manager.execute(() -> reply(callback).accept(manager.inDoubt(user)));
+    }
+
+    @Override
+    public void setTimeout(XaId xid, long timeoutMillis, Consumer<XaResult> callback) {
+        request(xid, callback, (branch, reply) -> {
+            branch.setTimeout(timeoutMillis);
+            reply.accept(XaResult.OK);
+        });
+    }
+
+    @Override
+    public void getTimeout(XaId xid, Consumer<Long> callback) {
+        manager.execute(() -> reply(callback)
+                .accept(manager.find(xid, user) instanceof XaBranch branch ? branch.timeoutMillis() : -1L));
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        preparing.forEach(xid -> fail(xid, "the session that was preparing it closed"));
+        participants.values().forEach(each -> withBranch(each, branch -> branch.onSessionClosed(each)));
+    }
+
+    private void request(XaId xid, Consumer<XaResult> callback, BiConsumer<XaBranch, Consumer<XaResult>> action) {
+        manager.execute(() -> manager.request(xid, user, reply(callback), action));
+    }
+
+    private <T> Consumer<T> reply(Consumer<T> callback) {
+        return result -> here.loop.execute(() -> callback.accept(result));
+    }
+}

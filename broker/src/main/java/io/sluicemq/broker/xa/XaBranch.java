@@ -1,0 +1,411 @@
+package io.sluicemq.broker.xa;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.XaId;
+import io.sluicemq.api.XaResult;
+import io.sluicemq.api.XaResult.Code;
+import io.sluicemq.api.XaSession;
+import io.sluicemq.api.admin.XaBranchView;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.Quota;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.journal.XaRecord;
+import io.sluicemq.broker.journal.XaRecord.State;
+import io.sluicemq.broker.queue.Queue;
+import java.util.ArrayDeque;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/**
+ * The state machine of one branch (X/Open XA, chapter 6). Owned by the resource manager's loop. Requests wait while a
+ * transition is in progress, and a response follows only when its transition is durable.
+ */
+@LoopOwned
+final class XaBranch {
+
+    private static final int PARTICIPANT_BYTES = 2048;
+    private static final int ENTRY_BYTES = 96;
+    private static final int MAX_WAITING_REQUESTS = 16;
+    /** How long the broker remembers why it rolled a branch back. Afterwards the branch is unknown. */
+    private static final long FAILURE_RETENTION_MILLIS = TimeUnit.MINUTES.toMillis(5);
+
+    final XaId xid;
+    final String user;
+
+    private final XaResourceManager manager;
+    private final LoopContext home;
+    private final long number;
+    private final long startedMillis;
+    /** The number of active associations of each participant. */
+    private final Map<XaParticipant, Integer> participants = new LinkedHashMap<>();
+
+    private final Set<Queue> queues = new LinkedHashSet<>();
+    private final ArrayDeque<Runnable> waiting = new ArrayDeque<>(0);
+    /** The state in the journal; null before the branch is prepared. */
+    private State state;
+    /** Why the branch was rolled back before it was prepared, or null. */
+    private XaResult failure;
+
+    private int suspended;
+    private boolean busy;
+    private long sends;
+    private long acknowledgements;
+    private long chargedBytes;
+    private long timeoutMillis;
+    private Loop.Timer timer;
+
+    XaBranch(XaResourceManager manager, long number, XaId xid, String user, long startedMillis) {
+        this.manager = manager;
+        this.home = manager.home;
+        this.number = number;
+        this.xid = xid;
+        this.user = user;
+        this.startedMillis = startedMillis;
+    }
+
+    /** Continues from a recovered state, completing an outcome that the queues had not all applied. */
+    void restore(State recovered, List<XaParticipant.Holdings> holdings) {
+        charge(PARTICIPANT_BYTES, true);
+        holdings.forEach(each -> add(each, true));
+        setState(recovered);
+        if (recovered != State.PREPARED) {
+            decide(recovered, () -> {});
+        }
+    }
+
+    // ---- associations
+
+    XaResult join(XaParticipant participant, boolean resume) {
+        if (failure != null) {
+            return failure;
+        }
+        if (busy || state != null || (resume && suspended == 0)) {
+            return invalid(resume ? "resume" : "join");
+        }
+        if (!includes(participant) && !charge(PARTICIPANT_BYTES, false)) {
+            return new XaResult(Code.XAER_RMERR, manager.memoryLimitText());
+        }
+        // Some transaction managers resume with the flag for joining.
+        if (resume || (suspended > 0 && participants.getOrDefault(participant, 1) == 0)) {
+            suspended--;
+        }
+        participants.merge(participant, 1, Integer::sum);
+        return XaResult.OK;
+    }
+
+    boolean includes(XaParticipant participant) {
+        return participants.containsKey(participant);
+    }
+
+    XaResult end(XaParticipant participant, XaSession.EndMode mode) {
+        if (failure != null) {
+            return failure;
+        }
+        if (participants.getOrDefault(participant, 0) > 0) {
+            participants.merge(participant, -1, Integer::sum);
+            suspended += mode == XaSession.EndMode.SUSPEND ? 1 : 0;
+        } else if (suspended > 0 && mode != XaSession.EndMode.SUSPEND) {
+            suspended--;
+        } else if (participants.size() == 1 || !includes(participant)) {
+            // A repeated end in a joined branch is allowed: Qpid JMS also ends the resources that it compared.
+            return new XaResult(Code.XAER_PROTO, "the session is not associated with branch " + xid);
+        }
+        if (mode == XaSession.EndMode.FAIL) {
+            abort(Code.XA_RBROLLBACK, "a session ended its work with a failure");
+        }
+        return XaResult.OK;
+    }
+
+    private boolean isActive() {
+        return suspended > 0 || participants.values().stream().anyMatch(count -> count > 0);
+    }
+
+    void onSessionClosed(XaParticipant participant) {
+        if (failure == null && (suspended > 0 || participants.get(participant) > 0)) {
+            if (participants.size() == 1) {
+                // A client that reconnects may replay the whole branch under the same XID.
+                manager.remove(this);
+                waiting.add(this::remove);
+            }
+            abort(Code.XA_RBROLLBACK, "a session closed before it ended its work");
+        }
+    }
+
+    // ---- timeouts and failures
+
+    long timeoutMillis() {
+        return timeoutMillis;
+    }
+
+    void setTimeout(long millis) {
+        timeoutMillis = millis;
+        if (state == null && failure == null) {
+            cancelTimer();
+            if (millis > 0) {
+                schedule(millis - ageMillis(), () -> abort(Code.XA_RBTIMEOUT, "it timed out after " + millis + " ms"));
+            }
+        }
+    }
+
+    private void schedule(long millis, Runnable task) {
+        timer = home.loop.schedule(TimeUnit.MILLISECONDS.toNanos(Math.max(0, millis)), task);
+    }
+
+    private void cancelTimer() {
+        if (timer != null) {
+            timer.cancel();
+            timer = null;
+        }
+    }
+
+    /** Rolls the branch back unless it is prepared, and keeps the reason for the transaction manager. */
+    void abort(Code code, String reason) {
+        if (state != null || failure != null) {
+            return;
+        }
+        failure = new XaResult(code, "branch " + xid + " was rolled back because " + reason);
+        if (code == Code.XA_RBTIMEOUT) {
+            home.counters.xaTimeouts++;
+            home.metrics.limitExceeded("XA branch " + xid + " of user '" + user + "' over its timeout");
+        }
+        cancelTimer();
+        if (busy) {
+            participants.keySet().forEach(each -> each.loop.execute(each::cancelPrepare));
+        } else {
+            discardWork(() -> {});
+        }
+    }
+
+    private void discardWork(Runnable done) {
+        busy = true;
+        apply(false, () -> {
+            schedule(FAILURE_RETENTION_MILLIS, this::remove);
+            endTransition(done);
+        });
+    }
+
+    // ---- completion
+
+    /** Prepares the branch, or commits it in one phase. */
+    void prepare(boolean onePhase, Consumer<XaResult> reply) {
+        if (failure != null) {
+            remove();
+            reply.accept(failure);
+        } else if (state != null || isActive()) {
+            reply.accept(invalid(onePhase ? "commit in one phase" : "prepare"));
+        } else {
+            busy = true;
+            Completion all = XaResourceManager.completion(home.loop, () -> onHeld(onePhase, reply));
+            participants.keySet().forEach(each -> prepare(each, onePhase, all));
+            all.seal();
+        }
+    }
+
+    private void prepare(XaParticipant participant, boolean onePhase, Completion all) {
+        all.addPending();
+        participant.loop.execute(() -> participant.prepare(
+                number,
+                onePhase,
+                holdings -> manager.execute(() -> {
+                    add(holdings, onePhase);
+                    all.succeed(home.loop);
+                }),
+                reason -> manager.execute(() -> {
+                    abort(Code.XA_RBROLLBACK, reason);
+                    all.succeed(home.loop);
+                })));
+    }
+
+    private void add(XaParticipant.Holdings holdings, boolean exemptFromLimit) {
+        queues.addAll(holdings.queues());
+        sends += holdings.sends();
+        acknowledgements += holdings.acknowledgements();
+        long bytes = holdings.messageBytes() + ENTRY_BYTES * (holdings.sends() + holdings.acknowledgements());
+        if (!charge(bytes, exemptFromLimit)) {
+            abort(Code.XA_RBROLLBACK, manager.memoryLimitText());
+        }
+    }
+
+    private void onHeld(boolean onePhase, Consumer<XaResult> reply) {
+        cancelTimer();
+        if (failure != null) {
+            discardWork(() -> {
+                if (waiting.isEmpty()) { // otherwise a rollback still needs the branch
+                    remove();
+                }
+                reply.accept(failure);
+            });
+        } else if (onePhase) {
+            decide(State.COMMITTED, () -> reply.accept(XaResult.OK));
+        } else {
+            write(State.PREPARED);
+            home.whenDurable(() -> endTransition(() -> reply.accept(XaResult.OK)));
+        }
+    }
+
+    void commit(Consumer<XaResult> reply) {
+        complete(State.COMMITTED, reply);
+    }
+
+    void rollback(Consumer<XaResult> reply) {
+        complete(State.FORGOTTEN, reply);
+    }
+
+    /** Applies the outcome that a transaction manager or an operator chose. A rollback must follow {@link #abort}. */
+    void complete(State outcome, Consumer<XaResult> reply) {
+        if (state == State.PREPARED) {
+            home.counters.xaHeuristics += outcome.isHeuristic() ? 1 : 0;
+            decide(outcome, () -> reply.accept(XaResult.OK));
+        } else if (failure != null) {
+            remove();
+            reply.accept(outcome.commits() ? failure : XaResult.OK);
+        } else if (state == State.HEURISTIC_COMMIT) {
+            reply.accept(new XaResult(Code.XA_HEURCOM, "an operator committed branch " + xid));
+        } else if (state == State.HEURISTIC_ROLLBACK) {
+            reply.accept(new XaResult(Code.XA_HEURRB, "an operator rolled back branch " + xid));
+        } else {
+            reply.accept(invalid(outcome.commits() ? "commit" : "roll back"));
+        }
+    }
+
+    void forget(Consumer<XaResult> reply) {
+        if (state != null && state.isHeuristic()) {
+            decide(State.FORGOTTEN, () -> reply.accept(XaResult.OK));
+        } else {
+            reply.accept(invalid("forget"));
+        }
+    }
+
+    /** The decision precedes the queues' records in the journal, and is forgotten only after all of them. */
+    private void decide(State outcome, Runnable done) {
+        busy = true;
+        write(outcome);
+        home.whenAppended(() -> apply(outcome.commits(), () -> {
+            if (outcome == State.COMMITTED) {
+                write(State.FORGOTTEN);
+            }
+            home.whenDurable(() -> {
+                if (!outcome.isHeuristic()) {
+                    remove();
+                }
+                endTransition(done);
+            });
+        }));
+    }
+
+    private void apply(boolean commit, Runnable done) {
+        Runnable release = () -> {
+            participants.clear();
+            queues.clear();
+            charge(PARTICIPANT_BYTES - chargedBytes, true);
+            done.run();
+        };
+        Runnable resolved = commit ? release : () -> onParticipants(XaParticipant::returnDeliveries, release);
+        onParticipants(each -> each.complete(commit), () -> manager.resolveQueues(queues, number, commit, resolved));
+    }
+
+    /** Runs an action on each participant's loop, and {@code done} once its settlements have reached the queues. */
+    private void onParticipants(Consumer<XaParticipant> action, Runnable done) {
+        List<Queue> affected = acknowledgements == 0 ? List.of() : List.copyOf(queues);
+        Completion all = XaResourceManager.completion(home.loop, done);
+        for (XaParticipant each : participants.keySet()) {
+            all.addPending();
+            each.loop.execute(() -> {
+                action.accept(each);
+                manager.onQueues(each.loop, affected, _ -> {}, all::succeedFromAnyThread);
+            });
+        }
+        all.seal();
+    }
+
+    boolean isBusy() {
+        return busy;
+    }
+
+    /** Runs a request after the current transition; returns false if too many are waiting. */
+    boolean defer(Runnable request) {
+        return waiting.size() < MAX_WAITING_REQUESTS && waiting.add(request);
+    }
+
+    private void endTransition(Runnable done) {
+        busy = false;
+        done.run();
+        while (!busy && !waiting.isEmpty()) {
+            waiting.remove().run();
+        }
+    }
+
+    private void remove() {
+        cancelTimer();
+        charge(-chargedBytes, true);
+        manager.remove(this);
+    }
+
+    private boolean charge(long bytes, boolean exemptFromLimit) {
+        Quota memory = home.memory.budget().xaMemory();
+        if (exemptFromLimit) {
+            memory.acquire(bytes);
+        } else if (!memory.tryAcquire(bytes, 0)) {
+            home.metrics.limitExceeded("XA branch of user '" + user + "' over the memory limit for XA branches");
+            return false;
+        }
+        chargedBytes += bytes;
+        home.counters.xaBytes += bytes;
+        return true;
+    }
+
+    // ---- state
+
+    private void write(State next) {
+        setState(next);
+        if (home.journal() != null) {
+            home.journal().append(toRecord());
+        }
+    }
+
+    private void setState(State next) {
+        home.counters.xaPrepared += (next == State.PREPARED ? 1 : 0) - (state == State.PREPARED ? 1 : 0);
+        state = next;
+    }
+
+    /** Returns null before the branch is prepared. */
+    XaRecord.Branch toRecord() {
+        return state == null ? null : new XaRecord.Branch(number, state, startedMillis, manager.host, xid, user);
+    }
+
+    boolean isInDoubt() {
+        return state == State.PREPARED || (state != null && state.isHeuristic());
+    }
+
+    private XaResult invalid(String request) {
+        return new XaResult(Code.XAER_PROTO, "cannot " + request + ": branch " + xid + " is " + label());
+    }
+
+    private String label() {
+        if (failure != null) {
+            return "rolled-back";
+        }
+        return switch (state) {
+            case null -> busy ? "preparing" : isActive() ? "active" : "idle";
+            case PREPARED -> "prepared";
+            case COMMITTED, FORGOTTEN -> "completing";
+            case HEURISTIC_COMMIT -> "heuristic-commit";
+            case HEURISTIC_ROLLBACK -> "heuristic-rollback";
+        };
+    }
+
+    private long ageMillis() {
+        return Math.max(0, home.loop.currentTimeMillis() - startedMillis);
+    }
+
+    XaBranchView view() {
+        return new XaBranchView(manager.host, xid, user, label(), ageMillis(), sends, acknowledgements,
+                queues.stream().map(Queue::name).sorted().toList());
+    }
+}

@@ -1,0 +1,144 @@
+package io.sluicemq.broker.xa;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.Producer;
+import io.sluicemq.api.XaId;
+import io.sluicemq.api.XaResult;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.transaction.AdmittedTransaction;
+import io.sluicemq.broker.transaction.LocalTransaction;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+
+/** One session's work in one branch. Owned by the session's loop, and may outlive the session. */
+@LoopOwned
+final class XaParticipant {
+
+    /** What some queues hold for a branch. */
+    record Holdings(Set<Queue> queues, long sends, long acknowledgements, long messageBytes) {}
+
+    private static final AdmittedTransaction.Batch NO_SENDS = new AdmittedTransaction.Batch(List.of(), false);
+
+    final XaId xid;
+    final Loop loop;
+    /** Starts without an end. The sessions of an OpenWire connection share one participant. */
+    int associations;
+
+    private final ServerXaSession session;
+    private final LocalTransaction transaction;
+    private final List<Delivery> deliveries = new ArrayList<>(0);
+    private final List<Runnable> undoAcknowledgements = new ArrayList<>(0);
+    private AdmittedTransaction admitted;
+    private boolean open = true;
+    private boolean completed;
+
+    XaParticipant(ServerXaSession session, XaId xid) {
+        this.session = session;
+        this.xid = xid;
+        this.loop = session.here.loop;
+        this.transaction = new LocalTransaction(session.owner, session.here, _ -> session.withBranch(
+                this, branch -> branch.abort(XaResult.Code.XA_RBTIMEOUT, "it exceeded limits.transaction-timeout")));
+    }
+
+    boolean isOpen() {
+        return open;
+    }
+
+    boolean isCompleted() {
+        return completed;
+    }
+
+    int publish(Message message, Producer producer) {
+        return transaction.publish(message, producer);
+    }
+
+    void acknowledge(List<Delivery> acknowledged, Runnable undo) {
+        transaction.settle(acknowledged, Delivery.Outcome.ACCEPTED);
+        deliveries.addAll(acknowledged);
+        undoAcknowledgements.add(undo);
+    }
+
+    void restartIdleTimeout() {
+        if (open) {
+            transaction.markActive();
+        }
+    }
+
+    /** Reserves capacity and hands the work to the queues. {@code held} runs when their records are appended. */
+    void prepare(long branch, boolean onePhase, Consumer<Holdings> held, Consumer<String> failed) {
+        if (!open) {
+            failed.accept("a session's work was discarded");
+            return;
+        }
+        open = false;
+        transaction.admit(!onePhase, result -> hold(branch, result, held), error -> failed.accept(describe(error)));
+    }
+
+    private static String describe(BrokerError error) {
+        return switch (error) {
+            case BrokerError.AddressFull full -> "address '" + full.address() + "' is full: " + full.reason();
+            case BrokerError.LimitReached limit ->
+                "the limit of " + limit.limit() + " " + limit.resource() + " is reached (" + limit.name() + ")";
+            case BrokerError.Unavailable unavailable -> unavailable.reason();
+            case BrokerError.InvalidArgument invalid -> invalid.reason();
+            default -> error.toString();
+        };
+    }
+
+    private void hold(long branch, AdmittedTransaction result, Consumer<Holdings> held) {
+        admitted = result;
+        Map<Queue, AdmittedTransaction.Batch> batches = result.batches();
+        Map<Queue, List<QueueEntry>> entries = new HashMap<>();
+        for (Delivery delivery : deliveries) {
+            if (delivery.origin() instanceof QueueEntry entry && entry.owner() instanceof Queue queue) {
+                entries.computeIfAbsent(queue, _ -> new ArrayList<>()).add(entry);
+                batches.putIfAbsent(queue, NO_SENDS);
+            }
+        }
+        long sends = batches.values().stream().mapToLong(batch -> batch.messages().size()).sum();
+        Consumer<Queue> hold = queue -> queue.prepared().hold(
+                branch, batches.get(queue).messages(), batches.get(queue).reserved(),
+                entries.getOrDefault(queue, List.of()));
+        session.manager.onQueues(loop, batches.keySet(), hold, () -> {
+            result.onHeld();
+            held.accept(new Holdings(batches.keySet(), sends, deliveries.size(), result.memoryBytes()));
+        });
+    }
+
+    /** Fails a prepare that waits for capacity. */
+    void cancelPrepare() {
+        session.owner.admission().cancel(transaction);
+    }
+
+    /** Releases or transfers the capacity, and on commit settles the deliveries. */
+    void complete(boolean commit) {
+        open = false;
+        completed = true;
+        transaction.rollback();
+        if (admitted != null) {
+            admitted.complete(commit);
+            admitted = null;
+        }
+        if (commit) {
+            deliveries.forEach(delivery -> delivery.settle(Delivery.Outcome.ACCEPTED));
+            undoAcknowledgements.clear();
+        }
+        deliveries.clear();
+        session.removeIfUnused(this);
+    }
+
+    /** Call after a rollback, once the queues no longer hold the messages for this branch. */
+    void returnDeliveries() {
+        undoAcknowledgements.forEach(Runnable::run);
+        undoAcknowledgements.clear();
+    }
+}

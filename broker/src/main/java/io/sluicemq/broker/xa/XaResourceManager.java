@@ -1,0 +1,234 @@
+package io.sluicemq.broker.xa;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.XaId;
+import io.sluicemq.api.XaResult;
+import io.sluicemq.api.XaResult.Code;
+import io.sluicemq.api.XaSession.StartMode;
+import io.sluicemq.api.admin.XaBranchView;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.journal.XaRecord;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.recovery.JournalReplayer;
+import io.sluicemq.broker.recovery.RecoveredQueue;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+
+/** The XA branches of one virtual host. Owned by the host's home loop; methods that return a future are thread-safe. */
+@LoopOwned
+public final class XaResourceManager {
+
+    private static final int VIEWS_PER_ITERATION = 256;
+
+    final String host;
+    final LoopContext home;
+
+    private final LoopContext[] contexts;
+    private final LongSupplier numbers;
+    private final Map<XaId, XaBranch> branches = new LinkedHashMap<>();
+    private boolean deleted;
+
+    /** @param numbers supplies branch numbers that the journal has never contained */
+    public XaResourceManager(String host, LoopContext home, LoopContext[] contexts, LongSupplier numbers) {
+        this.host = host;
+        this.home = home;
+        this.contexts = contexts;
+        this.numbers = numbers;
+    }
+
+    /** Runs a task on the home loop. Thread-safe. */
+    void execute(Runnable task) {
+        home.loop.execute(task);
+    }
+
+    XaResult start(XaId xid, String user, StartMode mode, long timeoutMillis, XaParticipant participant) {
+        if (!xid.isValid()) {
+            return new XaResult(Code.XAER_INVAL, "a part of the XID exceeds " + XaId.MAX_PART_BYTES + " bytes");
+        }
+        if (branches.get(xid) instanceof XaBranch existing) {
+            if (mode == StartMode.NEW) {
+                return new XaResult(Code.XAER_DUPID, "branch " + xid + " already exists");
+            }
+            return existing.user.equals(user) ? existing.join(participant, mode == StartMode.RESUME) : refused(xid);
+        }
+        if (mode == StartMode.JOIN || mode == StartMode.RESUME) {
+            return unknown(xid);
+        }
+        if (deleted) {
+            return new XaResult(Code.XAER_RMERR, "vhost '" + host + "' was deleted");
+        }
+        XaBranch branch = new XaBranch(this, numbers.getAsLong(), xid, user, home.loop.currentTimeMillis());
+        XaResult result = branch.join(participant, false);
+        if (result.isOk()) {
+            add(branch);
+            branch.setTimeout(timeoutMillis);
+        }
+        return result;
+    }
+
+    private void add(XaBranch branch) {
+        branches.put(branch.xid, branch);
+        home.counters.xaBranches++;
+    }
+
+    void remove(XaBranch branch) {
+        if (branches.remove(branch.xid, branch)) {
+            home.counters.xaBranches--;
+        }
+    }
+
+    /** Returns the branch if it belongs to the user, otherwise null. */
+    XaBranch find(XaId xid, String user) {
+        return branches.get(xid) instanceof XaBranch branch && branch.user.equals(user) ? branch : null;
+    }
+
+    /** Runs a request once its branch is between transitions. {@code user} is null for an operator. */
+    void request(XaId xid, String user, Consumer<XaResult> reply, BiConsumer<XaBranch, Consumer<XaResult>> action) {
+        XaBranch branch = branches.get(xid);
+        if (branch == null) {
+            reply.accept(unknown(xid));
+        } else if (user != null && !branch.user.equals(user)) {
+            reply.accept(refused(xid));
+        } else if (!branch.isBusy()) {
+            action.accept(branch, reply);
+        } else if (!branch.defer(() -> request(xid, user, reply, action))) {
+            reply.accept(new XaResult(Code.XAER_PROTO, "too many requests are waiting for branch " + xid));
+        }
+    }
+
+    private static XaResult unknown(XaId xid) {
+        return new XaResult(Code.XAER_NOTA, xid.isValid() ? "no branch " + xid : "no such branch");
+    }
+
+    /** XAER_NOTA or XAER_RMERR would tell a transaction manager that the branch is complete. */
+    private static XaResult refused(XaId xid) {
+        return new XaResult(Code.XAER_PROTO, "access refused: branch " + xid + " belongs to another user");
+    }
+
+    String memoryLimitText() {
+        return "the limit of " + home.memory.budget().xaMemory().limit() + " bytes for XA branches is reached";
+    }
+
+    List<XaId> inDoubt(String user) {
+        return branches.values().stream()
+                .filter(branch -> branch.isInDoubt() && branch.user.equals(user))
+                .map(branch -> branch.xid)
+                .toList();
+    }
+
+    // ---- queues
+
+    /** Runs an action on each queue's loop, then {@code done} on the calling loop once their records are appended. */
+    void onQueues(Loop here, Collection<Queue> queues, Consumer<Queue> action, Runnable done) {
+        Completion all = completion(here, done);
+        for (Queue queue : queues) {
+            all.addPending();
+            here.send(queue.loop(), () -> {
+                action.accept(queue);
+                contexts[queue.loop().index()].whenAppended(() -> all.succeed(queue.loop()));
+            });
+        }
+        all.seal();
+    }
+
+    void resolveQueues(Collection<Queue> queues, long branch, boolean commit, Runnable done) {
+        Consumer<Queue> resolve = queue -> {
+            queue.prepared().resolve(branch, commit);
+            contexts[queue.loop().index()].memory.holders().onEnqueued(queue);
+        };
+        onQueues(home.loop, queues, resolve, done);
+    }
+
+    static Completion completion(Loop loop, Runnable done) {
+        return new Completion(loop) {
+            @Override
+            protected void complete(BrokerError error) {
+                done.run();
+            }
+        };
+    }
+
+    // ---- checkpoints and recovery
+
+    public List<XaRecord.Branch> records() {
+        return branches.values().stream().map(XaBranch::toRecord).filter(Objects::nonNull).toList();
+    }
+
+    /** Call on the start-up thread, after the queues are restored and before the first checkpoint. */
+    public void restore(JournalReplayer recovery, List<QueueProxy> queues) {
+        Map<Long, Queue> byId = new HashMap<>();
+        queues.forEach(proxy -> byId.put(proxy.queue().id(), proxy.queue()));
+        Map<Long, List<XaParticipant.Holdings>> holdings = new HashMap<>();
+        for (RecoveredQueue queue : recovery.of(host).queues()) {
+            queue.messages().holds().byBranch().forEach((branch, hold) -> holdings
+                    .computeIfAbsent(branch, _ -> new ArrayList<>())
+                    .add(new XaParticipant.Holdings(
+                            Set.of(byId.get(queue.id())), hold.sends().size(), hold.acknowledged().size(), 0)));
+        }
+        List<XaRecord.Branch> records = recovery.xaBranches(host);
+        if (!records.isEmpty() || !holdings.isEmpty()) {
+            execute(() -> restore(records, holdings));
+        }
+    }
+
+    private void restore(List<XaRecord.Branch> records, Map<Long, List<XaParticipant.Holdings>> holdings) {
+        for (XaRecord.Branch each : records) {
+            XaBranch branch = new XaBranch(this, each.branch(), each.xid(), each.user(), each.startedMillis());
+            add(branch);
+            branch.restore(each.state(), Objects.requireNonNullElse(holdings.remove(each.branch()), List.of()));
+        }
+        // A branch without a record was not prepared, or was rolled back.
+        holdings.forEach((branch, all) -> all.forEach(each -> resolveQueues(each.queues(), branch, false, () -> {})));
+    }
+
+    // ---- operators
+
+    public CompletableFuture<List<XaBranchView>> views() {
+        return BatchedLoopQuery.query(home.loop, () -> List.copyOf(branches.values()))
+                .thenCompose(all -> BatchedLoopQuery.query(home.loop, all, VIEWS_PER_ITERATION, XaBranch::view));
+    }
+
+    public CompletableFuture<XaResult> resolve(XaId xid, XaBranchView.Action action) {
+        CompletableFuture<XaResult> result = new CompletableFuture<>();
+        execute(() -> {
+            if (action == XaBranchView.Action.ROLLBACK && branches.get(xid) instanceof XaBranch branch) {
+                branch.abort(Code.XA_RBROLLBACK, "an operator requested it");
+            }
+            request(xid, null, result::complete, (branch, reply) -> {
+                switch (action) {
+                    case COMMIT -> branch.complete(XaRecord.State.HEURISTIC_COMMIT, reply);
+                    case ROLLBACK -> branch.complete(XaRecord.State.HEURISTIC_ROLLBACK, reply);
+                    case FORGET -> branch.forget(reply);
+                }
+            });
+        });
+        return result;
+    }
+
+    /** Rolls back and forgets the branches of a deleted virtual host. */
+    public CompletableFuture<Void> clear() {
+        return BatchedLoopQuery.query(home.loop, () -> {
+                    deleted = true;
+                    return List.copyOf(branches.keySet());
+                })
+                .thenCompose(all -> CompletableFuture.allOf(all.stream()
+                        .map(xid -> resolve(xid, XaBranchView.Action.ROLLBACK)
+                                .thenCompose(_ -> resolve(xid, XaBranchView.Action.FORGET)))
+                        .toArray(CompletableFuture<?>[]::new)));
+    }
+}

@@ -1,0 +1,357 @@
+package io.sluicemq.broker.engine;
+
+import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.XaId;
+import io.sluicemq.api.XaResult;
+import io.sluicemq.api.XaResult.Code;
+import io.sluicemq.api.XaSession;
+import io.sluicemq.api.XaSession.EndMode;
+import io.sluicemq.api.XaSession.StartMode;
+import io.sluicemq.api.admin.XaBranchView.Action;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.capacity.AddressSettings.Rule;
+import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.session.ServerSession;
+import io.sluicemq.store.sim.SimulatedDisk.Loss;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A branch consumes the first of two messages from queue "in" and sends two messages to queues "a" and "b". */
+class XaTransactionTest {
+
+    private static final XaId XID = XaId.parse("1-aa-01");
+    private static final Setup SETUP = new Setup(3, JournaledTestBroker.SMALL.withCompaction(0.5, 1 << 30));
+
+    private JournaledTestBroker broker;
+    private TestClient client;
+    private XaSession xa;
+
+    private void use(JournaledTestBroker next) {
+        broker = next;
+        use(broker.connect(1));
+    }
+
+    private void use(TestClient next) {
+        client = next;
+        xa = client.client.openXa();
+    }
+
+    private RecordingCallback<Code> ask(Consumer<Consumer<XaResult>> request) {
+        return client.asks(reply -> request.accept(result -> reply.onSuccess(result.code())));
+    }
+
+    private void expect(Code code, Consumer<Consumer<XaResult>> request) {
+        assertThat(ask(request).result()).isEqualTo(code);
+    }
+
+    private void work(Setup setup, long timeoutMillis) {
+        use(JournaledTestBroker.open(setup));
+        List.of("a", "b", "in").forEach(queue -> client.declaresDurable(queue, Map.of("x-consumer-timeout", 500)));
+        client.binds("amq.fanout", "a");
+        client.binds("amq.fanout", "b");
+        client.publishesConfirmed(persistent("in", "1")).result();
+        client.publishesConfirmed(persistent("in", "2")).result();
+        Delivery first = client.gets("in");
+        expect(Code.XA_OK, done -> xa.start(XID, StartMode.NEW, timeoutMillis, done));
+        client.does(() -> xa.acknowledge(XID, List.of(first), _ -> false));
+        send("x");
+        end();
+        use(broker.connect(2));
+        expect(Code.XA_OK, done -> xa.start(XID, StartMode.JOIN, 0, done));
+        send("y");
+    }
+
+    private void send(String text) {
+        client.does(() -> xa.publish(XID, persistent("amq.fanout", "", text), null));
+    }
+
+    private void end() {
+        expect(Code.XA_OK, done -> xa.end(XID, EndMode.SUCCESS, done));
+    }
+
+    private void prepare(Setup setup) {
+        work(setup, 100);
+        end();
+        expect(Code.XA_OK, done -> xa.prepare(XID, done));
+    }
+
+    private void complete(boolean commit, Consumer<XaResult> done) {
+        if (commit) {
+            xa.commit(XID, false, done);
+        } else {
+            xa.rollback(XID, done);
+        }
+    }
+
+    private List<XaId> inDoubt() {
+        return client.<List<XaId>>asks(reply -> xa.recover(reply::onSuccess)).result();
+    }
+
+    private void assertPrepared() {
+        assertThat(inDoubt()).containsExactly(XID);
+        assertThat(List.of(client.depth("a"), client.depth("b"), client.depth("in"))).containsExactly(0L, 0L, 1L);
+    }
+
+    private List<String> drain(String queue) {
+        TestConsumer consumer = client.consumes(queue, 0);
+        List<String> texts = consumer.texts();
+        client.settlesAll(List.copyOf(consumer.deliveries), Delivery.Outcome.ACCEPTED).result();
+        return texts;
+    }
+
+    private void assertOutcome(boolean committed) {
+        assertThat(drain("in")).isEqualTo(committed ? List.of("2") : List.of("1", "2"));
+        for (String queue : List.of("a", "b")) {
+            assertThat(drain(queue)).containsExactlyInAnyOrderElementsOf(committed ? List.of("x", "y") : List.of());
+            assertThat(broker.queue(queue).account().usedBytes()).isZero();
+        }
+        assertThat(inDoubt()).isEmpty();
+        assertThat(broker.retainedRecords()).isZero();
+        assertThat(broker.counters().unsettledMessages()).isZero();
+        assertThat(broker.engine.context(0).memory.budget().xaMemory().used()).isZero();
+        for (String queue : List.of("a", "b", "in")) { // an empty paged index also uses memory
+            client.<Long>asks(reply -> client.client.deleteQueue(queue, false, false, reply)).result();
+        }
+        assertThat(broker.messageBytes()).isZero();
+    }
+
+    private void compact() {
+        long end = broker.log().end();
+        client.declaresDurable("filler", Map.of());
+        for (int i = 0; i < 8; i++) {
+            client.publishesConfirmed(persistent("filler", "f".repeat(30_000))).result();
+            client.settles(client.gets("filler"), Delivery.Outcome.ACCEPTED).result();
+            broker.checkpoint();
+            broker.advanceMillis(100);
+        }
+        assertThat(broker.log().segmentUsage().getFirst().start()).isGreaterThan(end);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true,true", "true,false", "false,true", "false,false"})
+    void shouldKeepAPreparedBranchThroughTimeoutsCompactionAndRestarts(boolean commit, boolean restart) {
+        prepare(SETUP);
+        compact();
+        if (restart) {
+            use(broker.crashAndReopen());
+            compact();
+            use(broker.stopAndReopen());
+        }
+        assertPrepared();
+        expect(Code.XA_OK, done -> complete(commit, done));
+        expect(Code.XAER_NOTA, done -> complete(commit, done));
+        assertOutcome(commit);
+    }
+
+    @Test
+    void shouldHaveOneOutcomeAfterAPowerFailure() {
+        crashAtRandomSteps(15);
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldHaveOneOutcomeAfterManyPowerFailures() {
+        crashAtRandomSteps(1000);
+    }
+
+    private void crashAtRandomSteps(int seeds) {
+        for (int seed = 0; seed < seeds; seed++) {
+            SplittableRandom random = new SplittableRandom(seed);
+            boolean commit = seed % 3 != 0;
+            boolean onePhase = seed % 3 == 1;
+            work(SETUP, 0);
+            end();
+            List<XaResult> prepared = new ArrayList<>();
+            RecordingCallback<XaResult> completed = client.asksLater(reply -> {
+                if (onePhase) {
+                    xa.commit(XID, true, reply::onSuccess);
+                } else {
+                    xa.prepare(XID, prepared::add);
+                    complete(commit, reply::onSuccess);
+                }
+            });
+            broker.schedule = random;
+            step(random.nextInt(40));
+            CompletableFuture<Void> _ = broker.engine.finalCheckpoint();
+            step(random.nextInt(80));
+            use(broker.crashAndReopen(random, Loss.values()[random.nextInt(Loss.values().length)]));
+            boolean decided = completed.done || !prepared.isEmpty();
+            if (!inDoubt().isEmpty()) {
+                assertThat(completed.done || onePhase).as("seed %d", seed).isFalse();
+                assertPrepared();
+                expect(Code.XA_OK, done -> complete(commit, done));
+                decided = true;
+            }
+            boolean committed = commit && (decided || client.depth("a") > 0);
+            use(broker.crashAndReopen());
+            assertOutcome(committed);
+        }
+    }
+
+    private void step(int steps) {
+        for (int i = 0; i < steps; i++) {
+            broker.stepRandomly();
+        }
+    }
+
+    private static Setup limited(String address) {
+        return SETUP.withAddressSettings(new AddressSettings(
+                List.of(new Rule(address, null, 2L, AddressFullPolicy.BLOCK, null, null, null, null))));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"a,true", "a,false", "amq.fanout,true", "amq.fanout,false"})
+    void shouldHoldCapacityWhilePrepared(String address, boolean restart) {
+        prepare(limited(address));
+        if (restart) {
+            use(broker.crashAndReopen());
+        }
+        RecordingCallback<Void> blocked = client.publishesConfirmed(persistent("amq.fanout", "", "z"));
+        assertThat(blocked.done).isFalse();
+        expect(Code.XA_OK, done -> xa.rollback(XID, done));
+        blocked.result();
+        assertThat(drain("a")).containsExactly("z");
+    }
+
+    @Test
+    void shouldRollBackAPrepareThatWaitsForCapacity() {
+        work(limited("a"), 0);
+        end();
+        client.publishesConfirmed(persistent("a", "z")).result();
+        RecordingCallback<Code> prepared = ask(done -> xa.prepare(XID, done));
+        assertThat(prepared.done).isFalse();
+        expect(Code.XA_OK, done -> xa.rollback(XID, done));
+        assertThat(prepared.result()).isEqualTo(Code.XA_RBROLLBACK);
+        client.settles(client.gets("a"), Delivery.Outcome.ACCEPTED).result();
+        assertOutcome(false);
+    }
+
+    @Test
+    void shouldTimeOutAnUnpreparedBranchAndDropItsLaterWork() {
+        work(SETUP, 100);
+        broker.advanceMillis(100);
+        send("late");
+        expect(Code.XA_RBTIMEOUT, done -> xa.end(XID, EndMode.SUCCESS, done));
+        expect(Code.XA_RBTIMEOUT, done -> xa.prepare(XID, done));
+        assertOutcome(false);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldKeepOnlyEndedWorkWhenASessionCloses(boolean ended) {
+        work(SETUP, 0);
+        if (ended) {
+            end();
+        }
+        client.does(xa::close);
+        client.closes();
+        use(broker.connect(0));
+        expect(ended ? Code.XA_OK : Code.XA_RBROLLBACK, done -> xa.commit(XID, true, done));
+        assertOutcome(ended);
+    }
+
+    @Test
+    void shouldRefuseRequestsInTheWrongState() {
+        work(SETUP, 0);
+        expect(Code.XAER_DUPID, done -> xa.start(XID, StartMode.NEW, 0, done));
+        expect(Code.XAER_PROTO, done -> xa.prepare(XID, done));
+        expect(Code.XA_OK, done -> xa.end(XID, EndMode.SUSPEND, done));
+        expect(Code.XAER_PROTO, done -> xa.prepare(XID, done));
+        expect(Code.XA_OK, done -> xa.start(XID, StartMode.RESUME, 0, done));
+        end();
+        expect(Code.XAER_PROTO, done -> xa.commit(XID, false, done));
+        expect(Code.XA_OK, done -> xa.prepare(XID, done));
+        expect(Code.XAER_PROTO, done -> xa.start(XID, StartMode.JOIN, 0, done));
+        expect(Code.XAER_PROTO, done -> xa.commit(XID, true, done));
+        expect(Code.XAER_PROTO, done -> xa.forget(XID, done));
+        expect(Code.XA_OK, done -> xa.commit(XID, false, done));
+        assertOutcome(true);
+    }
+
+    @Test
+    void shouldHideABranchFromOtherUsers() {
+        prepare(SETUP);
+        use(broker.connect(0, UserPrincipal.named("other", UserAccess.ALL)));
+        assertThat(inDoubt()).isEmpty();
+        expect(Code.XAER_PROTO, done -> xa.rollback(XID, done));
+        use(broker.connect(0));
+        assertPrepared();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldRememberAHeuristicOutcomeUntilItIsForgotten(boolean commit) {
+        prepare(SETUP);
+        CompletableFuture<XaResult> result =
+                ((ServerSession) client.client).host().xa().resolve(XID, commit ? Action.COMMIT : Action.ROLLBACK);
+        broker.settle();
+        assertThat(result).isCompletedWithValue(XaResult.OK);
+        use(broker.stopAndReopen());
+        assertThat(inDoubt()).containsExactly(XID);
+        expect(commit ? Code.XA_HEURCOM : Code.XA_HEURRB, done -> complete(!commit, done));
+        expect(Code.XA_OK, done -> xa.forget(XID, done));
+        assertOutcome(commit);
+    }
+
+    @Test
+    void shouldLimitTheMemoryOfBranches() {
+        use(JournaledTestBroker.open(SETUP.withMemory(64 << 10)));
+        for (int i = 0; i <= 8; i++) {
+            XaId xid = new XaId(i, "", "");
+            expect(i < 8 ? Code.XA_OK : Code.XAER_RMERR, done -> xa.start(xid, StartMode.NEW, 0, done));
+        }
+        client.does(xa::close);
+        assertThat(broker.engine.context(0).memory.budget().xaMemory().used()).isZero();
+    }
+
+    @Test
+    void shouldPageOutALargeBranchAndKeepItsOrder() {
+        work(SETUP.withMemory(512 << 10), 0);
+        List<String> texts = new ArrayList<>();
+        for (int i = 0; i < 70; i++) {
+            texts.add(i + "p".repeat(8000));
+            send(texts.getLast());
+        }
+        end();
+        expect(Code.XA_OK, done -> xa.prepare(XID, done));
+        assertThat(broker.messageBytes()).isLessThan(64 << 10);
+        use(broker.crashAndReopen());
+        expect(Code.XA_OK, done -> xa.commit(XID, false, done));
+        List<String> received = new ArrayList<>();
+        for (Delivery next = client.gets("a"); next != null; next = client.gets("a")) {
+            received.add(TestBroker.text(next));
+            client.settles(next, Delivery.Outcome.ACCEPTED).result();
+        }
+        assertThat(received).hasSize(72).containsSequence(texts);
+    }
+
+    @Test
+    void shouldDiscardTheBranchesOfADeletedVirtualHost() {
+        prepare(SETUP);
+        broker = broker.crashAndReopen();
+        CompletableFuture<Void> deleted = broker.engine.deleteVirtualHost("/");
+        broker.settle();
+        assertThat(deleted).isCompleted();
+        assertThat(broker.retainedRecords()).isZero();
+        use(broker.crashAndReopen());
+        assertThat(inDoubt()).isEmpty();
+    }
+}

@@ -1,0 +1,147 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TextTable;
+import io.sluicemq.cli.text.TextTable.Column;
+import io.sluicemq.cli.text.UnitFormat;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+import tools.jackson.databind.JsonNode;
+
+/** {@code sluicemq xa}: lists XA branches and completes them without their transaction manager. */
+@Command(
+        name = "xa",
+        mixinStandardHelpOptions = true,
+        description = "List, commit or roll back XA transaction branches.",
+        synopsisSubcommandLabel = "COMMAND",
+        subcommands = {
+            XaCommand.ListBranches.class, XaCommand.Commit.class, XaCommand.Rollback.class, XaCommand.Forget.class
+        },
+        footer = {
+            "",
+            "Complete a prepared branch only if its transaction manager will not return. An outcome that",
+            "differs from that of the other resources loses or duplicates work.",
+            "",
+            "  sluicemq xa list"
+        })
+public final class XaCommand implements Runnable {
+
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public void run() {
+        throw new ParameterException(spec.commandLine(), "missing command: list, commit, rollback or forget");
+    }
+
+    @Command(
+            name = "list",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "List the branches of a virtual host, oldest first.",
+            footer = {"", "  sluicemq xa list"})
+    static final class ListBranches implements Callable<Integer> {
+
+        @Mixin
+        private BrokerConnectionOptions broker;
+
+        @Mixin
+        private OutputFormatOption output;
+
+        @Override
+        public Integer call() {
+            return broker.run(api -> print(api.get(HttpApiClient.path("xa", api.virtualHost()))));
+        }
+
+        private int print(JsonNode branches) {
+            TextTable table = new TextTable(List.of(
+                    Column.text("XID"), Column.text("STATE"), Column.text("USER"), Column.number("AGE"),
+                    Column.number("SENDS"), Column.number("ACKS"), Column.text("QUEUES")));
+            for (JsonNode branch : branches) {
+                table.add(List.of(
+                        branch.path("xid").asString(),
+                        branch.path("state").asString(),
+                        branch.path("user").asString(),
+                        UnitFormat.millis(branch.path("age_ms").asLong()),
+                        branch.path("sends").asString(),
+                        branch.path("acknowledgements").asString(),
+                        String.join(",", branch.path("queues").valueStream().map(JsonNode::asString).toList())));
+            }
+            output.print(branches, table);
+            return 0;
+        }
+    }
+
+    abstract static class Resolve implements Callable<Integer> {
+
+        private final String action;
+        private final String verb;
+
+        @Parameters(paramLabel = "XID", description = "The branch, as 'sluicemq xa list' shows it.")
+        private String xid;
+
+        @Mixin
+        private BrokerConnectionOptions broker;
+
+        @Mixin
+        private OutputFormatOption output;
+
+        Resolve(String action, String verb) {
+            this.action = action;
+            this.verb = verb;
+        }
+
+        @Override
+        public Integer call() {
+            return broker.run(api -> {
+                String path = HttpApiClient.path("xa", api.virtualHost(), xid, action);
+                output.print(api.post(path, JsonYamlCodec.object()), () -> List.of(verb + " branch " + xid + "."));
+                return 0;
+            });
+        }
+    }
+
+    @Command(
+            name = "commit",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Commit a prepared branch.",
+            footer = {"", "  sluicemq xa commit 20005-0a1b-01"})
+    static final class Commit extends Resolve {
+        Commit() {
+            super("commit", "Committed");
+        }
+    }
+
+    @Command(
+            name = "rollback",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Roll back a branch.",
+            footer = {"", "  sluicemq xa rollback 20005-0a1b-01"})
+    static final class Rollback extends Resolve {
+        Rollback() {
+            super("rollback", "Rolled back");
+        }
+    }
+
+    @Command(
+            name = "forget",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Discard the outcome of a branch that an operator completed.",
+            footer = {"", "  sluicemq xa forget 20005-0a1b-01"})
+    static final class Forget extends Resolve {
+        Forget() {
+            super("forget", "Forgot");
+        }
+    }
+}
