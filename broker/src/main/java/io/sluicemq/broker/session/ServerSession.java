@@ -49,7 +49,6 @@ import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
-import io.sluicemq.broker.routing.ExchangeSpec;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.transaction.LocalTransaction;
 import io.sluicemq.broker.transaction.SessionTransactions;
