@@ -13,7 +13,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 
 /** A workload client with its own thread and connection. Its choices are seeded; thread interleaving is not. */
-interface CrashLoadClient {
+public interface CrashLoadClient {
 
     /** Runs until the connection fails with an exception. */
     void run(Connection connection, Random random) throws IOException, TimeoutException, InterruptedException;

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  * Runs {@code sluicemq serve} in a child process with this JVM's Java and class path, until {@link #close} at the
  * latest. One thread starts and stops it; any thread may query it.
  */
-final class KillableBrokerProcess implements AutoCloseable {
+public final class KillableBrokerProcess implements AutoCloseable {
 
     private static final long START_TIMEOUT_SECONDS = 60;
     private static final long STOP_TIMEOUT_SECONDS = 30;
@@ -97,10 +97,15 @@ final class KillableBrokerProcess implements AutoCloseable {
     }
 
     /** Returns the command line that runs {@code sluicemq}. */
-    static List<String> command(String... arguments) throws IOException, InterruptedException {
+    public static List<String> command(String... arguments) throws IOException, InterruptedException {
         List<String> command = new ArrayList<>(JVM.command());
         command.addAll(List.of(arguments));
         return command;
+    }
+
+    /** Returns the command line that runs {@code sluicemq} without the shared AOT cache. */
+    public static List<String> uncachedCommand(String... jvmOptions) {
+        return JVM.with(List.of(jvmOptions));
     }
 
     private static String firstLine(BufferedReader out) throws IOException, InterruptedException {

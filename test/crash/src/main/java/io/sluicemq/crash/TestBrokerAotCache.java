@@ -127,7 +127,7 @@ final class TestBrokerAotCache {
         }
     }
 
-    private List<String> with(List<String> options) {
+    List<String> with(List<String> options) {
         List<String> command = new ArrayList<>(plain);
         command.addAll(1, options);
         return command;

@@ -3,9 +3,9 @@ package io.sluicemq.crash;
 import java.nio.ByteBuffer;
 
 /** A self-checking message body: id (8 bytes), length (4 bytes) and filler derived from the id. */
-final class VerifiableBody {
+public final class VerifiableBody {
 
-    static final int MIN_BYTES = 12;
+    public static final int MIN_BYTES = 12;
     private static final int SEQUENCE_BITS = 40;
 
     private VerifiableBody() {}
@@ -27,7 +27,7 @@ final class VerifiableBody {
     }
 
     /** @param bytes at least {@link #MIN_BYTES} */
-    static byte[] of(long id, int bytes) {
+    public static byte[] of(long id, int bytes) {
         byte[] body = new byte[bytes];
         ByteBuffer.wrap(body).putLong(id).putInt(bytes);
         for (int i = MIN_BYTES; i < bytes; i++) {
@@ -41,7 +41,7 @@ final class VerifiableBody {
     }
 
     /** Returns the message id; -1 if the body is corrupt. */
-    static long read(byte[] body) {
+    public static long read(byte[] body) {
         if (body.length < MIN_BYTES) {
             return -1;
         }

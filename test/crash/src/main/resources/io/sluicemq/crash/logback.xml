@@ -6,6 +6,9 @@
       <pattern>%d{HH:mm:ss.SSS} %-5level [%thread] %logger{0}: %msg%n</pattern>
     </encoder>
   </appender>
+  <!-- These clients log every lost connection as an error. -->
+  <logger name="org.apache.qpid" level="OFF"/>
+  <logger name="com.rabbitmq" level="OFF"/>
   <root level="ERROR">
     <appender-ref ref="console"/>
   </root>

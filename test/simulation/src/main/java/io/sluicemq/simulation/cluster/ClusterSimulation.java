@@ -3,6 +3,7 @@ package io.sluicemq.simulation.cluster;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.replica.EpochEndedException;
 import io.sluicemq.store.sim.SimulatedDisk;
+import io.sluicemq.testkit.ClusterHistory;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;

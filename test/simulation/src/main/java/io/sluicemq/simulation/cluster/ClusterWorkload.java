@@ -16,6 +16,7 @@ import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.simulation.SimulatedMessageFormat;
+import io.sluicemq.testkit.ClusterHistory;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

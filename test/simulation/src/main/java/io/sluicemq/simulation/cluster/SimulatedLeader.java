@@ -8,6 +8,7 @@ import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.JournalState;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.replica.Epoch;
+import io.sluicemq.testkit.ClusterHistory;
 import io.sluicemq.testkit.ManualLoop;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.io.IOException;

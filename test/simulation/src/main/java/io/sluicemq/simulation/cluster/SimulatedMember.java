@@ -7,6 +7,7 @@ import io.sluicemq.store.replica.Replica;
 import io.sluicemq.store.replica.ReplicaListener;
 import io.sluicemq.store.replica.SnapshotSource;
 import io.sluicemq.store.sim.SimulatedDisk;
+import io.sluicemq.testkit.ClusterHistory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Map;

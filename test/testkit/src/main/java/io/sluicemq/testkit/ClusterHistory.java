@@ -1,4 +1,4 @@
-package io.sluicemq.simulation.cluster;
+package io.sluicemq.testkit;
 
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -6,40 +6,40 @@ import java.util.List;
 import java.util.Map;
 
 /** Records what clients were told, and checks it against later deliveries and the final contents of the queues. */
-final class ClusterHistory {
+public final class ClusterHistory {
     /** A publish or a transaction, whose copies must take effect together. */
-    static final class Operation {
+    public static final class Operation {
         final List<Copy> copies = new ArrayList<>();
-        boolean transactional;
-        boolean rolledBack;
-        boolean confirmed;
+        public boolean transactional;
+        public boolean rolledBack;
+        public boolean confirmed;
     }
 
     /** One message in one queue. Epochs are numbered in the order in which they began. */
-    static final class Copy {
-        Operation operation;
+    public static final class Copy {
+        public Operation operation;
         String name;
         int firstDeliveredIn = Integer.MAX_VALUE;
-        int removedIn = Integer.MAX_VALUE;
-        boolean ackSent;
+        public int removedIn = Integer.MAX_VALUE;
+        public boolean ackSent;
 
         boolean wasDelivered() {
             return firstDeliveredIn != Integer.MAX_VALUE;
         }
     }
 
-    final List<String> declaredQueues = new ArrayList<>();
-    final List<String> documents = new ArrayList<>();
+    public final List<String> declaredQueues = new ArrayList<>();
+    public final List<String> documents = new ArrayList<>();
     private final Map<String, Copy> copies = new LinkedHashMap<>();
     private long nextId;
 
-    static void check(boolean condition, String violation, Object subject) {
+    public static void check(boolean condition, String violation, Object subject) {
         if (!condition) {
             throw new AssertionError(violation + ": " + subject);
         }
     }
 
-    long onPublished(Operation operation, List<String> queues) {
+    public long onPublished(Operation operation, List<String> queues) {
         for (String queue : queues) {
             Copy copy = new Copy();
             copy.operation = operation;
@@ -50,7 +50,7 @@ final class ClusterHistory {
         return nextId++;
     }
 
-    Copy onDelivered(int epoch, String queue, long id, boolean redelivered) {
+    public Copy onDelivered(int epoch, String queue, long id, boolean redelivered) {
         Copy copy = copies.get(queue + "/" + id);
         check(copy != null && !copy.operation.rolledBack, "delivered but never published", id);
         check(epoch < copy.removedIn, "delivered after its acknowledgement completed", copy.name);
@@ -60,7 +60,7 @@ final class ClusterHistory {
     }
 
     /** Call after every remaining message has been delivered and acknowledged. Returns the confirmed copies. */
-    long verify() {
+    public long verify() {
         for (Copy copy : copies.values()) {
             check(copy.ackSent || !copy.operation.confirmed, "confirmed but lost", copy.name);
             check(copy.ackSent || !copy.wasDelivered(), "delivered but uncommitted", copy.name);

@@ -1,0 +1,74 @@
+package io.sluicemq.crash.cluster;
+
+import javax.jms.BytesMessage;
+import javax.jms.Connection;
+import javax.jms.JMSException;
+import javax.jms.MessageConsumer;
+import javax.jms.MessageProducer;
+import javax.jms.Queue;
+import javax.jms.Session;
+import org.apache.qpid.QpidException;
+import org.apache.qpid.client.AMQConnection;
+import org.apache.qpid.client.AMQQueue;
+import org.apache.qpid.url.URLSyntaxException;
+
+/** Qpid JMS for AMQP 0-x, over AMQP 0-10. It implements {@code javax.jms}, not {@code jakarta.jms}. */
+final class Amqp010HistoryClient implements HistoryClient {
+    private final Connection connection;
+    private final Session transacted;
+    private final MessageProducer confirmingProducer;
+    private final MessageProducer transactedProducer;
+    private final Queue source;
+    private MessageConsumer consumer;
+
+    Amqp010HistoryClient(int port, String queue) throws JMSException, QpidException, URLSyntaxException {
+        connection = new AMQConnection("amqp://guest:guest@/?sync_publish='all'&failover='nofailover'"
+                + "&brokerlist='tcp://127.0.0.1:" + port + "?sasl_mechs='ANONYMOUS''");
+        try {
+            connection.start();
+            transacted = connection.createSession(true, Session.SESSION_TRANSACTED);
+            source = new AMQQueue(EXCHANGE, queue);
+            transactedProducer = transacted.createProducer(source);
+            confirmingProducer = connection.createSession(false, Session.AUTO_ACKNOWLEDGE).createProducer(source);
+        } catch (JMSException e) {
+            connection.close();
+            throw e;
+        }
+    }
+
+    @Override
+    public void publish(byte[] body, boolean transactional) throws JMSException {
+        BytesMessage message = transacted.createBytesMessage();
+        message.writeBytes(body);
+        (transactional ? transactedProducer : confirmingProducer).send(message);
+    }
+
+    @Override
+    public Received receive() throws JMSException {
+        if (consumer == null) {
+            consumer = transacted.createConsumer(source);
+        }
+        var message = (BytesMessage) consumer.receive(RECEIVE_MILLIS);
+        if (message == null) {
+            return null;
+        }
+        byte[] body = new byte[(int) message.getBodyLength()];
+        message.readBytes(body);
+        return new Received(body, message.getJMSRedelivered());
+    }
+
+    @Override
+    public void commit() throws JMSException {
+        transacted.commit();
+    }
+
+    @Override
+    public void rollback() throws JMSException {
+        transacted.rollback();
+    }
+
+    @Override
+    public void close() throws JMSException {
+        connection.close();
+    }
+}

@@ -1,0 +1,32 @@
+package io.sluicemq.crash.cluster;
+
+/** The faults that {@link ClusterFaultInjector} injects. */
+enum ClusterFault {
+    KILL_LEADER,
+    KILL_FOLLOWER,
+    KILL_ALL,
+    /** Kills the leader, and then its successor during the promotion. */
+    KILL_SUCCESSOR,
+    STOP_LEADER,
+    PAUSE_LEADER,
+    PAUSE_FOLLOWERS,
+    ISOLATE_LEADER,
+    /** The leader receives, but nothing that it sends arrives. */
+    DROP_FROM_LEADER,
+    /** The leader's entries arrive, but it receives no acknowledgements. */
+    DROP_TO_LEADER,
+    /** Only the connections that the leader opens are blocked, as by a firewall. */
+    BLOCK_LEADER_CONNECTIONS,
+    /** The leader and one follower reach only the third node. */
+    BRIDGE,
+    FLAP,
+    /** A follower falls behind the retained log, and may be killed while it catches up. */
+    LAG,
+    /** Flips a bit in a file, truncates it or deletes it. */
+    CORRUPT,
+    WIPE,
+    /** Replaces a data directory with an older copy. */
+    RESTORE,
+    REMOVE_AND_ADD,
+    TRANSFER
+}

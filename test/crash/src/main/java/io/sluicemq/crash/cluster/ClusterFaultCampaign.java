@@ -1,0 +1,152 @@
+package io.sluicemq.crash.cluster;
+
+import io.sluicemq.crash.CrashCampaign;
+import io.sluicemq.crash.KillableBrokerProcess;
+import io.sluicemq.testkit.ClusterHistory;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Runs one cluster through rounds of faults under load, and stops at the first violation. */
+@Command(
+        name = "cluster-faults",
+        mixinStandardHelpOptions = true,
+        sortOptions = false,
+        showDefaultValues = true,
+        description = "Injects faults into three broker processes and checks the history of their clients.",
+        footer = {
+            "",
+            "The seed determines the faults, but not their timing.",
+            "Exit code: 0 on success, 1 on a violation, 2 on usage errors."
+        })
+public final class ClusterFaultCampaign implements Callable<Integer> {
+    private static final int ROUNDS_PER_AUDIT = 10;
+
+    /** From this many rounds on, an AOT cache with the cluster's classes saves more time than it costs. */
+    private static final int ROUNDS_FOR_TRAINING = 15;
+
+    @Option(names = "--rounds", description = "Number of faults.")
+    private int rounds = 300;
+
+    @Option(names = "--seed", description = "Random seed.")
+    private long seed = System.currentTimeMillis();
+
+    @Option(names = "--faults", split = ",", description = "Faults to inject; each occurs once before any repeats.")
+    private List<ClusterFault> faults = new ArrayList<>(List.of(ClusterFault.values()));
+
+    @Option(names = "--election-millis", description = "The nodes' cluster.election-timeout.")
+    private int electionMillis = 1_000;
+
+    private final PrintStream out;
+
+    ClusterFaultCampaign(PrintStream out) {
+        this.out = out;
+    }
+
+    public static void main(String[] arguments) {
+        System.exit(new CommandLine(new ClusterFaultCampaign(System.out))
+                .setCaseInsensitiveEnumValuesAllowed(true)
+                .execute(arguments));
+    }
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        Path directory = Files.createTempDirectory("sluicemq-cluster-");
+        out.println("Running in " + directory + " with seed " + seed);
+        var random = new Random(seed);
+        try (var cluster = new ClusterProcesses(directory, Duration.ofMillis(electionMillis));
+                var workload = new HistoryWorkload(cluster)) {
+            start(cluster, workload, random, directory.resolve("node.aot"));
+            runRounds(cluster, workload, random);
+            checkLogs(cluster);
+        } catch (AssertionError violation) {
+            violation.printStackTrace(out);
+            out.println("FAILED; the data directories and logs are in " + directory);
+            return 1;
+        }
+        out.println(rounds + " rounds: nothing confirmed was lost and nothing uncommitted was delivered.");
+        CrashCampaign.delete(directory);
+        return 0;
+    }
+
+    private void start(ClusterProcesses cluster, HistoryWorkload workload, Random random, Path cache)
+            throws IOException, InterruptedException {
+        boolean train = rounds >= ROUNDS_FOR_TRAINING;
+        if (train) {
+            cluster.useCommand(KillableBrokerProcess.uncachedCommand("-XX:AOTCacheOutput=" + cache));
+            cluster.start("b");
+        }
+        cluster.useCommand(train ? KillableBrokerProcess.uncachedCommand() : KillableBrokerProcess.command());
+        cluster.startAll();
+        for (String node : ClusterProcesses.NODES) {
+            cluster.await("node " + node + " starts", () -> cluster.status(node).has("state"));
+        }
+        cluster.admin("a", "init", "a");
+        cluster.awaitHealthy();
+        workload.start(random);
+        workload.awaitProgress();
+        if (train) {
+            cluster.await("node b leads", () -> cluster.admin("b", "transfer", "b").has("state"));
+            workload.awaitProgress();
+            cluster.stop("b");
+            cluster.useCommand(KillableBrokerProcess.uncachedCommand("-XX:AOTCache=" + cache));
+            cluster.start("b");
+        }
+    }
+
+    private void runRounds(ClusterProcesses cluster, HistoryWorkload workload, Random random)
+            throws IOException, InterruptedException {
+        var injector = new ClusterFaultInjector(cluster, workload, random, Duration.ofMillis(electionMillis), out);
+        List<ClusterFault> pending = new ArrayList<>();
+        for (int round = 1; round <= rounds; round++) {
+            if (pending.isEmpty()) {
+                pending.addAll(faults);
+            }
+            ClusterFault fault = pending.remove(random.nextInt(pending.size()));
+            String leader = cluster.awaitHealthy();
+            out.printf("%tT round %d: %s, leader %s%n", System.currentTimeMillis(), round, fault, leader);
+            injector.inject(fault, leader);
+            workload.awaitProgress();
+            if (round % ROUNDS_PER_AUDIT == 0 || round == rounds) {
+                long confirmed = workload.audit(cluster.awaitHealthy());
+                cluster.await("the journals are identical", () -> compareJournals(cluster));
+                out.printf("audit: %,d confirmed copies delivered; the journals are identical%n", confirmed);
+                workload.resumeProducers();
+            }
+        }
+    }
+
+    private static boolean compareJournals(ClusterProcesses cluster) throws IOException {
+        List<String> nodes = ClusterProcesses.NODES;
+        for (int i = 0; i < nodes.size(); i++) {
+            Path other = cluster.data(nodes.get((i + 1) % nodes.size())).resolve("log");
+            try (Stream<Path> files = Files.list(cluster.data(nodes.get(i)).resolve("log"))) {
+                for (Path file : files.toList()) {
+                    long offset = Files.mismatch(file, other.resolve(file.getFileName()));
+                    ClusterHistory.check(offset < 0, "replicas differ at offset " + offset, file);
+                }
+            }
+        }
+        return true;
+    }
+
+    /** The only expected error is the detection of injected corruption. */
+    private static void checkLogs(ClusterProcesses cluster) throws IOException {
+        for (String node : ClusterProcesses.NODES) {
+            for (String line : Files.readAllLines(cluster.log(node))) {
+                boolean expected = !line.contains(" ERROR ") || line.contains("This node's data is corrupt");
+                ClusterHistory.check(expected, "node " + node + " logged an error", line);
+            }
+        }
+    }
+}

@@ -1,0 +1,213 @@
+package io.sluicemq.crash.cluster;
+
+import io.sluicemq.crash.CrashCampaign;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+
+/** Injects one fault into a healthy cluster, requires service wherever a majority remains, and ends the fault. */
+final class ClusterFaultInjector {
+    private final ClusterProcesses cluster;
+    private final PartitionableNetwork network;
+    private final HistoryWorkload workload;
+    private final Random random;
+    private final Duration electionTimeout;
+    private final PrintStream out;
+    private String leader;
+    private String follower;
+    private String third;
+
+    ClusterFaultInjector(
+            ClusterProcesses cluster, HistoryWorkload workload, Random random, Duration electionTimeout, PrintStream out) {
+        this.cluster = cluster;
+        this.network = cluster.network;
+        this.workload = workload;
+        this.random = random;
+        this.electionTimeout = electionTimeout;
+        this.out = out;
+    }
+
+    void inject(ClusterFault fault, String currentLeader) throws IOException, InterruptedException {
+        List<String> followers = new ArrayList<>(ClusterProcesses.NODES);
+        followers.remove(currentLeader);
+        leader = currentLeader;
+        follower = followers.remove(random.nextInt(2));
+        third = followers.getFirst();
+        switch (fault) {
+            case KILL_LEADER, KILL_FOLLOWER -> {
+                cluster.kill(fault == ClusterFault.KILL_LEADER ? leader : follower);
+                awaitService();
+            }
+            case KILL_ALL -> {
+                List.of(follower, leader, third).forEach(cluster::kill);
+                cluster.start(follower);
+                cluster.start(third);
+                awaitService();
+            }
+            case KILL_SUCCESSOR -> killSuccessor();
+            case STOP_LEADER -> {
+                cluster.stop(leader);
+                awaitService();
+            }
+            case PAUSE_LEADER -> {
+                cluster.signal(leader, "STOP");
+                awaitService();
+                cluster.signal(leader, "CONT");
+            }
+            case PAUSE_FOLLOWERS -> {
+                cluster.signal(follower, "STOP");
+                cluster.signal(third, "STOP");
+                holdUpTo(electionTimeout.multipliedBy(2));
+                cluster.signal(third, "CONT");
+                awaitService();
+                cluster.signal(follower, "CONT");
+            }
+            case ISOLATE_LEADER -> {
+                partition((sender, receiver, _) -> sender.equals(leader) || receiver.equals(leader));
+                cluster.await("the minority gives a reason", () -> !field(leader, "reason").isEmpty());
+            }
+            case DROP_FROM_LEADER -> partition((sender, _, _) -> sender.equals(leader));
+            case DROP_TO_LEADER -> partition((_, receiver, _) -> receiver.equals(leader));
+            case BLOCK_LEADER_CONNECTIONS -> partition((_, _, initiator) -> initiator.equals(leader));
+            case BRIDGE -> {
+                partition((sender, receiver, _) -> !sender.equals(third) && !receiver.equals(third));
+                holdUpTo(electionTimeout.multipliedBy(2));
+                awaitService();
+            }
+            case FLAP -> {
+                for (String node : List.of(leader, follower, third, leader)) {
+                    network.isolate(node);
+                    holdUpTo(electionTimeout.plusMillis(300));
+                }
+            }
+            case LAG -> lag();
+            case CORRUPT, WIPE, RESTORE -> loseData(fault);
+            case REMOVE_AND_ADD -> removeAndAdd(random.nextBoolean() ? leader : follower);
+            case TRANSFER -> operate("transfer", follower, () -> field(third, "leader").equals(follower));
+        }
+        if (random.nextInt(4) == 0) {
+            network.closeConnections();
+        }
+        network.heal();
+        cluster.startAll();
+    }
+
+    private void partition(PartitionableNetwork.Partition partition) throws InterruptedException {
+        network.partition(partition);
+        awaitService();
+    }
+
+    private void awaitService() throws InterruptedException {
+        workload.awaitConfirm(third, 0);
+    }
+
+    private void holdUpTo(Duration limit) throws InterruptedException {
+        Thread.sleep(random.nextLong(limit.toMillis()));
+    }
+
+    private String field(String node, String name) throws IOException {
+        return cluster.status(node).path(name).asString("");
+    }
+
+    private void killSuccessor() throws IOException, InterruptedException {
+        cluster.kill(leader);
+        cluster.await("a successor is elected", () -> List.of(follower, third).contains(field(third, "leader")));
+        cluster.kill(field(third, "leader").equals(third) ? third : follower);
+        cluster.start(leader);
+        workload.awaitConfirm(leader, 0);
+    }
+
+    private void lag() throws InterruptedException {
+        network.isolate(follower);
+        // The log is purged in segments of 8 MiB, after the next marker.
+        workload.awaitConfirm(third, 9 << 20);
+        Thread.sleep(1_500);
+        network.heal();
+        if (random.nextBoolean()) {
+            holdUpTo(Duration.ofMillis(500));
+            cluster.kill(random.nextBoolean() ? follower : leader);
+        }
+    }
+
+    /**
+     * Damages one of the two nodes that have a confirmed message, and leaves it alone with the node that lacks the
+     * message. If the damaged node votes, the message is lost.
+     */
+    private void loseData(ClusterFault fault) throws IOException, InterruptedException {
+        Path data = cluster.data(follower);
+        Path copy = data.resolveSibling("older-copy");
+        if (fault == ClusterFault.RESTORE) {
+            cluster.signal(follower, "STOP");
+            CrashCampaign.copy(data, copy);
+            cluster.signal(follower, "CONT");
+        }
+        network.isolate(third);
+        workload.awaitConfirm(leader, 0);
+        cluster.kill(follower);
+        if (fault == ClusterFault.CORRUPT) {
+            corrupt(data);
+        } else {
+            CrashCampaign.delete(data);
+        }
+        if (fault == ClusterFault.RESTORE) {
+            Files.move(copy, data);
+        }
+        network.isolate(leader);
+        cluster.start(follower);
+        cluster.await("the damaged node starts", () -> !field(follower, "state").isEmpty());
+        Thread.sleep(electionTimeout.plusMillis(500));
+        network.heal();
+        if (fault == ClusterFault.WIPE) {
+            operate("replace", follower, () -> !field(follower, "cluster_id").isEmpty());
+        }
+    }
+
+    private void corrupt(Path data) throws IOException {
+        List<Path> files;
+        try (Stream<Path> tree = Files.walk(data.resolve(random.nextInt(3) == 0 ? "log" : "cluster"))) {
+            files = tree.filter(file -> Files.isRegularFile(file) && file.toFile().length() > 0).sorted().toList();
+        }
+        Path file = files.get(random.nextInt(files.size()));
+        byte[] content = Files.readAllBytes(file);
+        int offset = random.nextInt(content.length);
+        switch (random.nextInt(3)) {
+            case 0 -> {
+                out.println("  flipping a bit of " + file + " at " + offset);
+                content[offset] ^= 1;
+                Files.write(file, content);
+            }
+            case 1 -> {
+                out.println("  truncating " + file + " at " + offset);
+                Files.write(file, Arrays.copyOf(content, offset));
+            }
+            default -> {
+                out.println("  deleting " + file);
+                Files.delete(file);
+            }
+        }
+    }
+
+    private void removeAndAdd(String node) throws InterruptedException {
+        operate("remove", node, () -> field(node, "state").equals("unjoined"));
+        awaitService();
+        operate("add", node, () -> !field(node, "state").equals("unjoined"));
+    }
+
+    /** Repeats a command until it has taken effect, as an operator does after an unknown outcome. */
+    private void operate(String action, String node, Callable<Boolean> done) throws InterruptedException {
+        cluster.await("'cluster " + action + " " + node + "' takes effect", () -> {
+            if (!done.call()) {
+                cluster.admin(third, action, node);
+            }
+            return done.call();
+        });
+    }
+}

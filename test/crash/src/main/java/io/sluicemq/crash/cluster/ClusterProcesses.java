@@ -1,0 +1,203 @@
+package io.sluicemq.crash.cluster;
+
+import io.sluicemq.management.AdminRequestFailedException;
+import io.sluicemq.management.AdminSocketClient;
+import io.sluicemq.management.AdminSocketUnreachableException;
+import io.sluicemq.testkit.ClusterHistory;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Three {@code sluicemq serve} processes that reach each other through a {@link PartitionableNetwork}. */
+final class ClusterProcesses implements AutoCloseable {
+    static final List<String> NODES = List.of("a", "b", "c");
+    static final Duration TIMEOUT = Duration.ofSeconds(90);
+
+    private static final int PORTS_PER_NODE = 4;
+
+    final PartitionableNetwork network = new PartitionableNetwork();
+
+    private final Path directory;
+    private final Map<String, Process> processes = new ConcurrentHashMap<>();
+    private final AtomicReference<Throwable> violation = new AtomicReference<>();
+    private final Thread shutdownHook = new Thread(() -> NODES.forEach(this::kill));
+
+    /** Below the ephemeral range, so that no outgoing connection takes the port of a stopped node. */
+    private final int firstPort = new Random()
+            .ints(10_000, 30_000)
+            .filter(first -> IntStream.range(first, first + NODES.size() * PORTS_PER_NODE)
+                    .allMatch(ClusterProcesses::isFree))
+            .findFirst()
+            .orElseThrow();
+
+    private List<String> command = List.of();
+
+    ClusterProcesses(Path directory, Duration electionTimeout) throws IOException {
+        this.directory = directory;
+        for (String node : NODES) {
+            var config = new StringBuilder("""
+                    io-threads: 2
+                    anonymous-login: true
+                    http: {enabled: false}
+                    storage: {segment-size: 1MiB}
+                    cluster:
+                      node: %s
+                      election-timeout: %dms
+                      catch-up-log: 1MiB
+                      nodes:
+                    """.formatted(node, electionTimeout.toMillis()));
+            for (String peer : NODES) {
+                config.append("    %s: {host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}%n"
+                        .formatted(peer, route(node, peer, 1), route(node, peer, 2), route(node, peer, 3)));
+            }
+            Files.writeString(directory.resolve(node + ".yaml"), config);
+        }
+        Runtime.getRuntime().addShutdownHook(shutdownHook);
+    }
+
+    private int route(String from, String to, int offset) throws IOException {
+        return from.equals(to) ? port(to) + offset : network.route(from, to, port(to) + offset);
+    }
+
+    private static boolean isFree(int port) {
+        try (var _ = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+            return true;
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    /** Returns the AMQP port. */
+    int port(String node) {
+        return firstPort + NODES.indexOf(node) * PORTS_PER_NODE;
+    }
+
+    Path data(String node) {
+        return directory.resolve(node);
+    }
+
+    Path log(String node) {
+        return directory.resolve(node + ".log");
+    }
+
+    /** Sets the command line that runs {@code sluicemq} for later starts. */
+    void useCommand(List<String> next) {
+        command = next;
+    }
+
+    /** Starts the node unless it is running, and does not wait for it. */
+    void start(String node) throws IOException {
+        if (!processes.containsKey(node)) {
+            List<String> line = new ArrayList<>(command);
+            line.addAll(List.of("serve", "--config", directory.resolve(node + ".yaml").toString()));
+            line.addAll(List.of("--data", data(node).toString(), "--port", Integer.toString(port(node))));
+            var output = ProcessBuilder.Redirect.appendTo(log(node).toFile());
+            processes.put(node, new ProcessBuilder(line).redirectErrorStream(true).redirectOutput(output).start());
+        }
+    }
+
+    void startAll() throws IOException {
+        for (String node : NODES) {
+            start(node);
+        }
+    }
+
+    void kill(String node) {
+        if (processes.remove(node) instanceof Process process) {
+            process.destroyForcibly().onExit().join();
+        }
+    }
+
+    /** Sends SIGTERM and waits for a clean exit. */
+    void stop(String node) throws InterruptedException {
+        Process process = processes.get(node);
+        process.destroy();
+        ClusterHistory.check(process.waitFor(TIMEOUT) && process.exitValue() == 0, "no clean shutdown", node);
+        processes.remove(node);
+    }
+
+    void signal(String node, String signal) throws IOException, InterruptedException {
+        String kill = "kill -" + signal + " " + processes.get(node).pid();
+        ClusterHistory.check(new ProcessBuilder("sh", "-c", kill).start().waitFor() == 0, "command failed", kill);
+    }
+
+    JsonNode status(String node) throws IOException {
+        return admin(node, "status", node);
+    }
+
+    /** Does what {@code sluicemq cluster ACTION SUBJECT} does on a node, and throws if that fails. */
+    JsonNode admin(String node, String action, String subject) throws IOException {
+        ObjectNode request = JsonNodeFactory.instance.objectNode();
+        request.put("command", "cluster").put("action", action).put("node", subject);
+        try {
+            return AdminSocketClient.request(data(node), request, TIMEOUT);
+        } catch (AdminSocketUnreachableException | AdminRequestFailedException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+    }
+
+    /** Waits until every node sees three working members and the same leader, and returns the leader. */
+    String awaitHealthy() throws InterruptedException {
+        var leader = new AtomicReference<String>();
+        await("all nodes are working members", () -> {
+            leader.set(status(NODES.getFirst()).path("leader").asString(""));
+            for (String node : NODES) {
+                JsonNode status = status(node);
+                if (!NODES.contains(leader.get())
+                        || !status.path("leader").asString("").equals(leader.get())
+                        || status.path("failures_tolerated").asInt() != 1) {
+                    throw new IOException(status.toString());
+                }
+            }
+            return true;
+        });
+        return leader.get();
+    }
+
+    /** Fails the current or next {@link #await}. Callable from any thread. */
+    void reportViolation(Throwable cause) {
+        violation.compareAndSet(null, cause);
+    }
+
+    /** Waits until the condition returns true instead of false or throwing. */
+    void await(String expectation, Callable<Boolean> condition) throws InterruptedException {
+        Throwable last = null;
+        for (long start = System.nanoTime(); System.nanoTime() - start < TIMEOUT.toNanos(); Thread.sleep(100)) {
+            if (violation.get() != null) {
+                throw new AssertionError(violation.get());
+            }
+            processes.forEach((node, process) -> ClusterHistory.check(process.isAlive(), "a node exited", node));
+            try {
+                if (condition.call()) {
+                    return;
+                }
+            } catch (InterruptedException e) {
+                throw e;
+            } catch (Exception | AssertionError e) {
+                last = e;
+            }
+        }
+        throw new AssertionError("timed out waiting until " + expectation, last);
+    }
+
+    @Override
+    public void close() throws IOException {
+        NODES.forEach(this::kill);
+        Runtime.getRuntime().removeShutdownHook(shutdownHook);
+        network.close();
+    }
+}

@@ -1,0 +1,220 @@
+package io.sluicemq.crash.cluster;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import io.sluicemq.crash.CrashLoadClient;
+import io.sluicemq.crash.VerifiableBody;
+import io.sluicemq.testkit.ClusterHistory;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
+
+/**
+ * A paced producer and a consumer per protocol, which record a {@link ClusterHistory} and reconnect to random nodes.
+ *
+ * <p>Every message also goes to a queue that is consumed only during an audit. Its copy there proves that a message
+ * which was delivered and acknowledged long before was committed and has survived the later faults.
+ */
+final class HistoryWorkload implements AutoCloseable {
+    private static final String RETAINED = "retained";
+    private static final Map<String, HistoryClient.Factory> CLIENTS = Map.of(
+            "amqp091", Amqp091HistoryClient::new,
+            "amqp10", Amqp10HistoryClient::new,
+            "amqp010", Amqp010HistoryClient::new);
+
+    private final ClusterProcesses cluster;
+    private final List<Thread> threads = new ArrayList<>();
+
+    /** The clients that have not completed an operation since {@link #awaitProgress} began, with their last errors. */
+    private final Map<String, String> stalled = new ConcurrentHashMap<>();
+
+    private volatile boolean auditing;
+    private volatile boolean closed;
+
+    // Guarded by this object. A queue has one consumer at a time, so a counter orders its events.
+    private final ClusterHistory history = new ClusterHistory();
+    private int clock;
+
+    private interface Step {
+        /** Returns whether the broker completed an operation. */
+        boolean run(HistoryClient client, Random random) throws Exception;
+    }
+
+    HistoryWorkload(ClusterProcesses cluster) {
+        this.cluster = cluster;
+    }
+
+    void start(Random seeds) throws InterruptedException {
+        cluster.await("the queues are declared", () -> {
+            try (Connection connection = CrashLoadClient.connect(cluster.port("a"))) {
+                Channel channel = connection.createChannel();
+                channel.queueDeclare(RETAINED, true, false, false, null);
+                channel.queueBind(RETAINED, HistoryClient.EXCHANGE, RETAINED);
+                for (String queue : CLIENTS.keySet()) {
+                    channel.queueDeclare(queue, true, false, false, null);
+                    channel.queueBind(queue, HistoryClient.EXCHANGE, queue);
+                    channel.queueBind(RETAINED, HistoryClient.EXCHANGE, queue);
+                }
+                return true;
+            }
+        });
+        for (String queue : CLIENTS.keySet()) {
+            start(queue, " producer", seeds, (client, random) -> !auditing && produce(client, queue, random));
+            start(queue, " consumer", seeds, (client, random) -> consume(client, queue, 1 + random.nextInt(8)));
+        }
+    }
+
+    private void start(String queue, String role, Random seeds, Step step) {
+        var random = new Random(seeds.nextLong());
+        threads.add(Thread.ofPlatform()
+                .daemon()
+                .name(queue + role)
+                .uncaughtExceptionHandler((_, violation) -> cluster.reportViolation(violation))
+                .start(() -> {
+                    while (!closed) {
+                        runConnection(queue, queue + role, random, step);
+                    }
+                }));
+    }
+
+    private void runConnection(String queue, String name, Random random, Step step) {
+        try {
+            Thread.sleep(100);
+            String node = ClusterProcesses.NODES.get(random.nextInt(ClusterProcesses.NODES.size()));
+            HistoryClient client = CLIENTS.get(queue).connect(cluster.port(node), queue);
+            try (AutoCloseable _ = client::close) {
+                while (!closed) {
+                    if (step.run(client, random)) {
+                        stalled.remove(name);
+                    }
+                    Thread.sleep(random.nextInt(150));
+                }
+            }
+        } catch (Exception e) {
+            Stream.of(e.getSuppressed()).filter(AssertionError.class::isInstance).forEach(cluster::reportViolation);
+            // The outcome of the current operation stays unknown.
+            stalled.replace(name, e.toString());
+        }
+    }
+
+    private boolean produce(HistoryClient client, String queue, Random random) throws Exception {
+        var operation = new ClusterHistory.Operation();
+        operation.transactional = random.nextInt(3) == 0;
+        operation.rolledBack = operation.transactional && random.nextInt(4) == 0;
+        for (int i = operation.transactional ? 3 : 1; i > 0; i--) {
+            int bytes = random.nextInt(random.nextInt(100) == 0 ? 300_000 : 1_000);
+            client.publish(body(operation, List.of(queue, RETAINED), bytes), operation.transactional);
+        }
+        if (operation.rolledBack) {
+            client.rollback();
+            return false;
+        }
+        if (operation.transactional) {
+            client.commit();
+        }
+        confirm(operation);
+        return true;
+    }
+
+    private synchronized byte[] body(ClusterHistory.Operation operation, List<String> queues, int bytes) {
+        return VerifiableBody.of(history.onPublished(operation, queues), VerifiableBody.MIN_BYTES + bytes);
+    }
+
+    private synchronized void confirm(ClusterHistory.Operation operation) {
+        operation.confirmed = true;
+    }
+
+    private boolean consume(HistoryClient client, String queue, int limit) throws Exception {
+        List<ClusterHistory.Copy> copies = new ArrayList<>();
+        while (copies.size() < limit && client.receive() instanceof HistoryClient.Received next) {
+            copies.add(onDelivered(queue, next));
+        }
+        if (copies.isEmpty()) {
+            return false;
+        }
+        synchronized (this) {
+            copies.forEach(copy -> copy.ackSent = true);
+        }
+        client.commit();
+        synchronized (this) {
+            copies.forEach(copy -> copy.removedIn = clock);
+        }
+        return true;
+    }
+
+    private synchronized ClusterHistory.Copy onDelivered(String queue, HistoryClient.Received message) {
+        long id = VerifiableBody.read(message.body());
+        ClusterHistory.Copy copy = history.onDelivered(++clock, queue, id, message.redelivered());
+        copy.ackSent = false; // an earlier commit with an unknown outcome did not take effect
+        return copy;
+    }
+
+    /** Waits until a new connection to the node gets a confirm for a message of about this size. */
+    void awaitConfirm(String node, int bytes) throws InterruptedException {
+        cluster.await("node " + node + " confirms a publish", () -> onRetainedQueue(node, client -> {
+            var operation = new ClusterHistory.Operation();
+            client.publish(body(operation, List.of(RETAINED), bytes), false);
+            confirm(operation);
+        }));
+    }
+
+    private interface ClientAction {
+        void run(HistoryClient client) throws Exception;
+    }
+
+    private boolean onRetainedQueue(String node, ClientAction action) throws Exception {
+        var client = new Amqp091HistoryClient(cluster.port(node), RETAINED);
+        try (AutoCloseable _ = client::close) {
+            action.run(client);
+            return true;
+        } catch (AssertionError violation) {
+            cluster.reportViolation(violation);
+            return false;
+        }
+    }
+
+    /** Waits until every client has completed another operation. */
+    void awaitProgress() throws InterruptedException {
+        threads.forEach(thread -> stalled.put(thread.getName(), "no error"));
+        cluster.await("all clients resume", () -> {
+            ClusterHistory.check(stalled.isEmpty(), "stalled", stalled);
+            return true;
+        });
+    }
+
+    /** Pauses the producers, drains the queues and verifies the history. Returns the number of confirmed copies. */
+    long audit(String node) throws InterruptedException {
+        auditing = true;
+        // This message is behind any that should not be in the queue.
+        awaitConfirm(node, 0);
+        var confirmed = new AtomicReference<Long>();
+        cluster.await("the history is complete", () -> {
+            boolean drained = onRetainedQueue(node, this::drain);
+            synchronized (this) {
+                confirmed.set(history.verify());
+            }
+            return drained;
+        });
+        return confirmed.get();
+    }
+
+    private void drain(HistoryClient client) throws Exception {
+        for (int idle = 0; idle < 3; ) {
+            idle = consume(client, RETAINED, 500) ? 0 : idle + 1;
+        }
+    }
+
+    void resumeProducers() {
+        auditing = false;
+    }
+
+    /** The clients exit after their current operations. */
+    @Override
+    public void close() {
+        closed = true;
+    }
+}

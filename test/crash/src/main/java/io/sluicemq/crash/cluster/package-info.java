@@ -1,0 +1,2 @@
+/** Injects faults into a cluster of broker processes and checks the history of its clients. */
+package io.sluicemq.crash.cluster;
