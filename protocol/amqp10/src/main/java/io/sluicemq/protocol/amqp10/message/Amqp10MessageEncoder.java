@@ -153,7 +153,8 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
     /** @param priority -1 to omit the field */
     private void header(Delivery delivery, int priority, long nowMillis) {
         long ttl = remainingTtlMillis(delivery, nowMillis);
-        int count = delivery.deliveryCount();
+        // A crash or failover is not counted as a failure, but JMS clients derive JMSRedelivered from this field.
+        int count = Math.max(delivery.deliveryCount(), delivery.redelivered() ? 1 : 0);
         int fields = count > 0 ? 5 : 4;
         prefix.section(MessageSectionCode.HEADER).octet(Amqp10TypeCode.LIST_8).octet(0).octet(fields);
         int start = prefix.length();

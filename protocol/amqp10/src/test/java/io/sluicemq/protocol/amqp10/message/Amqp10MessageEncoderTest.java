@@ -42,6 +42,13 @@ final class Amqp10MessageEncoderTest {
     }
 
     @Test
+    void shouldCountADeliveryThatPrecededACrash() throws MalformedMessageException {
+        var recovered = new StubDelivery(message(SectionBuilder.none().data()), true, 0, Delivery.NEVER);
+
+        assertThat(ProtonReader.find(sent(recovered), Header.class).getDeliveryCount()).isEqualTo(1);
+    }
+
+    @Test
     void shouldEncodeRemainingTtl() throws MalformedMessageException {
         Message message =
                 message(SectionBuilder.none().header(true, null, new UnsignedInteger.OfInt(3_000_000_000L)).data());
