@@ -275,7 +275,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
             } else if (source != null) {
                 catchUp(source, member);
             } else {
-                server.syncHighWaterMark();
+                server.maintain();
                 if (markerAdvanced.getAndSet(false)) {
                     purge(server, member, monitor);
                 }
@@ -420,6 +420,10 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         IOException cause = failure;
         if (cause != null) {
             return (now == Phase.CORRUPT ? "corrupt and waiting to be rebuilt: " : "failed: ") + cause.getMessage();
+        }
+        RaftMember server = raft;
+        if (state == NodeState.NO_QUORUM && server != null && server.isUnverifiedCopy()) {
+            return "using a copied data directory, and votes only if all members are reachable";
         }
         return switch (now) {
             case UNJOINED -> "not a cluster member; run 'sluicemq cluster init' once, or 'add' or 'replace' it";

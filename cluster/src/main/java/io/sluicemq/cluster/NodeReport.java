@@ -37,6 +37,7 @@ record NodeReport(
     /** Returns whether the node is the given member and can vote. */
     boolean votesAs(String member) {
         return memberId.equals(member)
+                && problem.isEmpty()
                 && (state == NodeState.LEADER || state == NodeState.FOLLOWER || state == NodeState.NO_QUORUM);
     }
 

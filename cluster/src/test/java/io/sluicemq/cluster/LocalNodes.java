@@ -15,6 +15,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -33,6 +34,9 @@ final class LocalNodes implements AutoCloseable {
     /** Below the ephemeral range, so that no outgoing connection takes the port of a stopped node. */
     private static final AtomicInteger NEXT_PORT = new AtomicInteger(10_000 + new Random().nextInt(20_000));
 
+    /** Long enough that a busy machine does not depose the leader that a test relies on. */
+    private static final Duration ELECTION_TIMEOUT = Duration.ofSeconds(3);
+
     private final Path root;
     private final Map<String, Node> nodes = new TreeMap<>();
     private final NodeAddress nowhere = new NodeAddress("127.0.0.1", 1, 1, 1);
@@ -50,7 +54,7 @@ final class LocalNodes implements AutoCloseable {
                 .pollInSameThread()
                 .pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(20))
-                .atMost(Duration.ofSeconds(30))
+                .atMost(Duration.ofSeconds(60))
                 .until(condition::getAsBoolean);
     }
 
@@ -97,7 +101,7 @@ final class LocalNodes implements AutoCloseable {
             Map<String, NodeAddress> addresses = new HashMap<>();
             nodes.forEach((other, node) -> addresses.put(other, unreachable.contains(node) ? nowhere : node.address));
             return new ClusterOptions(
-                    data, name, "127.0.0.1", addresses, tls, Duration.ofSeconds(1), 1 << 20, catchUpRate, "test");
+                    data, name, "127.0.0.1", addresses, tls, ELECTION_TIMEOUT, 1 << 20, catchUpRate, "test");
         }
 
         void start() throws IOException {
@@ -124,6 +128,23 @@ final class LocalNodes implements AutoCloseable {
         void wipe() throws IOException {
             crash();
             Files.move(data, root.resolve(UUID.randomUUID().toString()));
+        }
+
+        /** Stops the node and returns a copy of its data directory. */
+        Path backUp() throws IOException {
+            crash();
+            Path copy = root.resolve(UUID.randomUUID().toString());
+            try (Stream<Path> files = Files.walk(data)) {
+                for (Path file : files.toList()) {
+                    Files.copy(file, copy.resolve(data.relativize(file)), StandardCopyOption.COPY_ATTRIBUTES);
+                }
+            }
+            return copy;
+        }
+
+        void restore(Path copy) throws IOException {
+            wipe();
+            Files.move(copy, data);
         }
 
         boolean leads() {

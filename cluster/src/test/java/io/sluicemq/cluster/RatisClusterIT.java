@@ -10,6 +10,7 @@ import io.sluicemq.cluster.ClusterOptions.MutualTls;
 import io.sluicemq.cluster.net.PeerNetwork;
 import io.sluicemq.cluster.net.PeerPayload;
 import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.storage.DirectoryOrigin;
 import io.sluicemq.cluster.storage.MemberFiles;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.store.JournalFiles;
@@ -40,6 +41,7 @@ import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.util.ProtoUtils;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -139,6 +141,36 @@ class RatisClusterIT {
         assertThat(b.cluster.documents()).containsOnlyKeys("initial", "acknowledged");
         assertThat(requestVote(b, b.identity())).isNotEmpty();
         assertThatThrownBy(() -> requestVote(b, old)).hasMessageContaining("not for member");
+    }
+
+    @Test
+    void shouldNotLetAnOlderCopyOfADirectoryElectAStaleNode() throws IOException {
+        formCluster();
+        Path older = b.backUp();
+        b.start();
+        b.awaitState(NodeState.FOLLOWER);
+        c.crash();
+        nodes.leader().put("acknowledged");
+        a.crash();
+        b.restore(older);
+        b.start();
+        c.start();
+
+        c.awaitReason("b is using a copied data directory");
+        assertThatThrownBy(() -> requestVote(b, b.identity())).isInstanceOf(IOException.class);
+
+        // A cluster whose directories were all moved needs no operator.
+        for (LocalNodes.Node node : List.of(a, c)) {
+            node.restore(node.backUp());
+            node.start();
+        }
+        nodes.leader().put("later");
+        for (LocalNodes.Node node : List.of(a, b, c)) {
+            var origin = new DirectoryOrigin(node.data.resolve("cluster"));
+            Awaitility.await().atMost(Duration.ofSeconds(60)).until(() -> !origin.detectCopy());
+        }
+        a.crash();
+        assertThat(nodes.leader().cluster.documents()).containsKey("acknowledged");
     }
 
     @Test

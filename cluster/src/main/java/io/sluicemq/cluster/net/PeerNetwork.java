@@ -123,7 +123,7 @@ public final class PeerNetwork implements AutoCloseable {
         }
         int port =
                 switch (type) {
-                    case APPEND_ENTRIES, REQUEST_VOTE, START_ELECTION, CATCH_UP -> route.consensusPort();
+                    case APPEND_ENTRIES, REQUEST_VOTE, START_ELECTION, CATCH_UP, LAST_ENTRY -> route.consensusPort();
                     default -> route.transferPort();
                 };
         // Ratis stops its threads by interrupting them, which only the socket of a channel notices.

@@ -13,5 +13,7 @@ public enum PeerRequest {
     READ_SNAPSHOT,
     ADMIN,
     /** An opaque request for the leader's server. */
-    APPLICATION
+    APPLICATION,
+    /** Returns the term and index at which the consensus log ends. */
+    LAST_ENTRY
 }

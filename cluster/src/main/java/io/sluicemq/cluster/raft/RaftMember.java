@@ -3,6 +3,7 @@ package io.sluicemq.cluster.raft;
 import io.sluicemq.cluster.net.PeerNetwork;
 import io.sluicemq.cluster.net.PeerPayload;
 import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.storage.DirectoryOrigin;
 import io.sluicemq.cluster.storage.HighWaterMark;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.cluster.storage.RaftDirectory;
@@ -26,6 +27,7 @@ import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
+import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
@@ -40,8 +42,10 @@ import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.RaftServerAsynchronousProtocol;
+import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.server.storage.RaftStorageMetadata;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +58,8 @@ public final class RaftMember implements Closeable {
     private final RaftGroupId group;
     private final Replica replica;
     private final RaftEvents events;
+    private final PeerNetwork network;
+    private final DirectoryOrigin origin;
     private final HighWaterMark highWater;
     private final ReplicaStateMachine stateMachine;
     private final RaftTransport transport;
@@ -63,6 +69,7 @@ public final class RaftMember implements Closeable {
     private final Object appendLock = new Object();
     private volatile long lastAppendNanos = System.nanoTime();
     private volatile boolean logUnreadable;
+    private volatile boolean copied;
 
     /** Verifies the directory and creates a server that is not started. */
     public RaftMember(
@@ -79,6 +86,9 @@ public final class RaftMember implements Closeable {
         this.group = RaftGroupId.valueOf(identity.clusterId());
         this.replica = replica;
         this.events = events;
+        this.network = network;
+        this.origin = directory.origin();
+        this.copied = origin.detectCopy();
         this.highWater = directory.openHighWaterMark();
         this.stateMachine = new ReplicaStateMachine(replica, directory, membership, highWater, events);
         this.transport = new RaftTransport(network, this);
@@ -120,6 +130,7 @@ public final class RaftMember implements Closeable {
                     case REQUEST_VOTE -> {
                         var request = RequestVoteRequestProto.parseFrom(in);
                         checkAddressee(request.getServerRequest());
+                        checkCandidate(request);
                         yield server.requestVote(request).toByteArray();
                     }
                     case START_ELECTION -> {
@@ -127,6 +138,7 @@ public final class RaftMember implements Closeable {
                         checkAddressee(request.getServerRequest());
                         yield server.startLeaderElection(request).toByteArray();
                     }
+                    case LAST_ENTRY -> lastEntry(RaftRpcRequestProto.parseFrom(in)).toProto().toByteArray();
                     case CATCH_UP -> catchUp(InstallSnapshotRequestProto.parseFrom(in));
                     default -> throw new ProtocolException(type + " is not served on the consensus port");
                 };
@@ -140,6 +152,41 @@ public final class RaftMember implements Closeable {
                 || !header.getRaftGroupId().getId().equals(group.toByteString())) {
             throw new IOException("the request is not for member " + id + " of cluster " + group.getUuid());
         }
+    }
+
+    /**
+     * A copied directory may have forgotten entries, so its own log cannot enforce the election restriction (Raft
+     * §5.4.1). The member compares the candidate, which may be itself, with the logs of all other members instead.
+     */
+    void checkCandidate(RequestVoteRequestProto request) throws IOException {
+        for (String member : membership().memberIds()) {
+            if (copied && !member.equals(id.toString())) {
+                var header = request.getServerRequest().toBuilder().setReplyId(ByteString.copyFromUtf8(member)).build();
+                byte[] reply = network.call(MemberIdentity.nodeOf(member), PeerRequest.LAST_ENTRY, header.toByteArray());
+                TermIndex last = TermIndex.valueOf(TermIndexProto.parseFrom(reply));
+                if (last.compareTo(TermIndex.valueOf(request.getCandidateLastEntry())) > 0) {
+                    throw new IOException("member " + member + " has a later entry than the candidate");
+                }
+            }
+        }
+    }
+
+    private TermIndex lastEntry(RaftRpcRequestProto header) throws IOException {
+        checkAddressee(header);
+        TermIndex last = division.getRaftLog().getLastEntryTermIndex();
+        return last != null ? last : stateMachine.getLastAppliedTermIndex();
+    }
+
+    private synchronized void adoptCopy() throws IOException {
+        if (copied) {
+            origin.adopt();
+            copied = false;
+        }
+    }
+
+    /** Returns whether the directory is a copy that is not yet known to contain all committed entries. */
+    public boolean isUnverifiedCopy() {
+        return copied;
     }
 
     private AppendEntriesReplyProto append(AppendEntriesRequestProto request) throws IOException {
@@ -156,6 +203,10 @@ public final class RaftMember implements Closeable {
                     throw new IOException("entry " + index + " is not synced yet");
                 }
                 highWater.advance(index);
+                // A leader's entries of its own term follow all that were committed in earlier terms.
+                if (index >= request.getLeaderCommit() && request.getPreviousLog().getTerm() == request.getLeaderTerm()) {
+                    adoptCopy();
+                }
             }
             return reply;
         }
@@ -250,8 +301,12 @@ public final class RaftMember implements Closeable {
         division.getRaftLog().purge(index);
     }
 
-    public void syncHighWaterMark() throws IOException {
+    /** Syncs the high-water mark, and adopts a copied directory that has won an election. Called periodically. */
+    public void maintain() throws IOException {
         highWater.sync();
+        if (isReadyLeader()) {
+            adoptCopy();
+        }
     }
 
     /** Returns false once Ratis has shut itself down or cannot read its log. */

@@ -57,6 +57,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc {
 
     @Override
     public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
+        member.checkCandidate(request);
         member.recordVote();
         return RequestVoteReplyProto.parseFrom(call(PeerRequest.REQUEST_VOTE, request.getServerRequest(), request));
     }

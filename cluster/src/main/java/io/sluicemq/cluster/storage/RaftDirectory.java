@@ -39,8 +39,13 @@ public final class RaftDirectory {
         return files.raft();
     }
 
+    public DirectoryOrigin origin() {
+        return new DirectoryOrigin(files.cluster());
+    }
+
     /** Creates the empty log of a new member. */
     public void format(StoredMembership membership) throws IOException {
+        origin().delete();
         MemberFiles.deleteTree(root());
         Files.createDirectories(current);
         Path metadata = Files.writeString(current.resolve("raft-meta"), "term=0\nvotedFor=\n");
