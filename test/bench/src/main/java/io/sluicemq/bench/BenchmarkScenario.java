@@ -44,6 +44,12 @@ enum BenchmarkScenario {
             1,
             false,
             "--persistent --durable --confirm 500 --prefetch 500 --ack-every 50"),
+    PERSISTENT_1(
+            "1 producer that waits for each confirm, 1 consumer, a durable queue, 1 KiB persistent",
+            1024,
+            1,
+            false,
+            "--persistent --durable --confirm 1 --prefetch 500 --ack-every 50"),
     PERSISTENT_10Q(
             "10 durable queues, 10 producers with up to 100 unconfirmed, 10 consumers, 1 KiB persistent, prefetch 200, an"
                     + " ack every 50",

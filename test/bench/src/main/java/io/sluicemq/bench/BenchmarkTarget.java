@@ -7,7 +7,8 @@ import java.util.Optional;
 import java.util.concurrent.TimeoutException;
 
 /** A broker, or the TCP relay, that a benchmark can start on loopback. */
-sealed interface BenchmarkTarget permits SluiceMqTarget, RabbitMqTarget, BrokerJTarget, ArtemisTarget, TcpRelayTarget {
+sealed interface BenchmarkTarget permits SluiceMqTarget, SluiceMqClusterTarget, RabbitMqTarget,
+        RabbitMqClusterTarget, BrokerJTarget, ArtemisTarget, TcpRelayTarget {
 
     /** The heap limit for every JVM-based broker. */
     String HEAP = "-Xmx2g";

@@ -36,7 +36,8 @@ import picocli.CommandLine.Spec;
             "Peers: sluicemq (this checkout), sluicemq-limits (with address limits that are",
             "never reached), rabbitmq (Debian's rabbitmq-server), broker-j and artemis (from",
             "Maven Central, cached in ~/.cache/sluicemq-peers or $SLUICEMQ_PEERS), tcp-relay",
-            "(no broker; an upper bound). Missing peers are installed automatically.",
+            "(no broker; an upper bound), sluicemq-cluster and rabbitmq-cluster (three nodes;",
+            "RabbitMQ 4.2 needs micromamba). Missing peers are installed automatically.",
             "Processes and temporary directories are cleaned up, even after Ctrl-C."
         })
 public final class BrokerComparison implements Callable<Integer> {
@@ -181,7 +182,9 @@ public final class BrokerComparison implements Callable<Integer> {
         List<BenchmarkTarget> all = List.of(
                 new SluiceMqTarget(checkout),
                 new SluiceMqTarget(checkout, true),
+                new SluiceMqClusterTarget(checkout),
                 new RabbitMqTarget(),
+                new RabbitMqClusterTarget(),
                 new BrokerJTarget(checkout),
                 new ArtemisTarget(checkout),
                 new TcpRelayTarget());

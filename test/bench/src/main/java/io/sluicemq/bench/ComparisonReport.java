@@ -13,7 +13,7 @@ import java.util.stream.IntStream;
 final class ComparisonReport {
 
     /** The baseline for ratios, if present. */
-    private static final String OURS = "sluicemq";
+    private static final List<String> OURS = List.of("sluicemq", SluiceMqClusterTarget.NAME);
 
     private static final String RELAY = "tcp-relay";
 
@@ -69,7 +69,7 @@ final class ComparisonReport {
     private static List<List<String>> rows(List<ScenarioResult> results) {
         Optional<ScenarioResult> reference = results.stream()
                 .filter(ScenarioResult::hasResults)
-                .min(Comparator.comparing(each -> !each.peer().equals(OURS)));
+                .min(Comparator.comparing(each -> !OURS.contains(each.peer())));
         return results.stream()
                 .filter(ScenarioResult::hasResults)
                 .map(each -> row(each, reference.orElseThrow()))
@@ -105,10 +105,10 @@ final class ComparisonReport {
     /** Compares SluiceMQ with the best other broker in each metric; empty if either side is missing. */
     static Optional<String> summary(List<ScenarioResult> results) {
         Optional<ScenarioResult> ours = results.stream()
-                .filter(each -> each.peer().equals(OURS) && each.hasResults())
+                .filter(each -> OURS.contains(each.peer()) && each.hasResults())
                 .findFirst();
         List<ScenarioResult> others = results.stream()
-                .filter(each -> !each.peer().equals(OURS) && !each.peer().equals(RELAY) && each.hasResults())
+                .filter(each -> !OURS.contains(each.peer()) && !each.peer().equals(RELAY) && each.hasResults())
                 .toList();
         if (ours.isEmpty() || others.isEmpty()) {
             return Optional.empty();

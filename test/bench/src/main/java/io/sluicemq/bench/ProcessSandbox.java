@@ -49,6 +49,15 @@ final class ProcessSandbox implements AutoCloseable {
         return directory;
     }
 
+    /** Writes a file in the directory and returns its path. */
+    Path write(String name, String content) throws BenchmarkTargetException {
+        try {
+            return Files.writeString(directory.resolve(name), content);
+        } catch (IOException e) {
+            throw new BenchmarkTargetException("cannot write to " + directory + ": " + e.getMessage(), e);
+        }
+    }
+
     /** A port on loopback that was free a moment ago. */
     static int freePort() {
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {

@@ -89,18 +89,33 @@ final class RabbitMqTarget implements BenchmarkTarget {
     public Instance start(ProcessSandbox sandbox, int subscribers)
             throws BenchmarkTargetException, InterruptedException {
         int port = ProcessSandbox.freePort();
-        int mapperPort = ProcessSandbox.freePort();
+        Map<String, String> environment = environment(sandbox, port, startPortMapper(sandbox, "epmd"), "");
+        Process process = sandbox.start(
+                name(), sandbox.directory(), environment, List.of(home.resolve("sbin/rabbitmq-server").toString()));
+        sandbox.awaitReady(name(), process, START_TIMEOUT, () -> BenchmarkTarget.acceptsClients(port));
+        return new Instance(port, ProcessSandbox.processTree(process));
+    }
+
+    /** Returns the mapper's port. A mapper that a node started itself would outlive the node. */
+    static int startPortMapper(ProcessSandbox sandbox, String epmd) throws BenchmarkTargetException {
+        int port = ProcessSandbox.freePort();
+        List<String> command = List.of(epmd, "-port", Integer.toString(port), "-address", "127.0.0.1");
+        sandbox.start("epmd", sandbox.directory(), Map.of(), command);
+        return port;
+    }
+
+    static String nodeName(int port) {
+        return "sluicemq-compare-" + port + "@localhost";
+    }
+
+    /** Writes a node's configuration and returns its modifiable environment. */
+    static Map<String, String> environment(ProcessSandbox sandbox, int port, int mapperPort, String config)
+            throws BenchmarkTargetException {
         Path directory = sandbox.directory();
-        try {
-            Files.writeString(directory.resolve("enabled_plugins"), "[].\n");
-            Files.writeString(directory.resolve("rabbitmq.conf"), "");
-        } catch (IOException e) {
-            throw new BenchmarkTargetException("cannot write to " + directory + ": " + e.getMessage(), e);
-        }
         Map<String, String> environment = new HashMap<>();
         environment.put("HOME", directory.toString());
         environment.put("ERL_EPMD_PORT", Integer.toString(mapperPort));
-        environment.put("RABBITMQ_NODENAME", "sluicemq-compare-" + port + "@localhost");
+        environment.put("RABBITMQ_NODENAME", nodeName(port));
         environment.put("RABBITMQ_NODE_IP_ADDRESS", "127.0.0.1");
         environment.put("RABBITMQ_NODE_PORT", Integer.toString(port));
         environment.put("RABBITMQ_DIST_PORT", Integer.toString(ProcessSandbox.freePort()));
@@ -108,20 +123,11 @@ final class RabbitMqTarget implements BenchmarkTarget {
                 "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "-kernel inet_dist_use_interface {127,0,0,1}");
         environment.put("RABBITMQ_MNESIA_BASE", directory.resolve("mnesia").toString());
         environment.put("RABBITMQ_LOG_BASE", directory.resolve("log").toString());
-        environment.put("RABBITMQ_ENABLED_PLUGINS_FILE", directory.resolve("enabled_plugins").toString());
-        environment.put("RABBITMQ_CONFIG_FILE", directory.resolve("rabbitmq.conf").toString());
+        environment.put("RABBITMQ_ENABLED_PLUGINS_FILE", sandbox.write("enabled_plugins", "[].\n").toString());
+        environment.put("RABBITMQ_CONFIG_FILE", sandbox.write("rabbitmq-" + port + ".conf", config).toString());
         environment.put("RABBITMQ_CONF_ENV_FILE", "/dev/null");
         // Makes the script exec the Erlang VM, so that stopping the process stops the broker.
         environment.put("RUNNING_UNDER_SYSTEMD", "true");
-        // Start the port mapper here; one started by the node would outlive it.
-        sandbox.start(
-                "epmd",
-                directory,
-                Map.of(),
-                List.of("epmd", "-port", Integer.toString(mapperPort), "-address", "127.0.0.1"));
-        Process process = sandbox.start(
-                name(), directory, environment, List.of(home.resolve("sbin/rabbitmq-server").toString()));
-        sandbox.awaitReady(name(), process, START_TIMEOUT, () -> BenchmarkTarget.acceptsClients(port));
-        return new Instance(port, ProcessSandbox.processTree(process));
+        return environment;
     }
 }

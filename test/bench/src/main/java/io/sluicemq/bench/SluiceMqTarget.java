@@ -50,7 +50,7 @@ final class SluiceMqTarget implements BenchmarkTarget {
         return Optional.empty();
     }
 
-    private Path launcher() {
+    Path launcher() {
         return checkout.resolve("bin/sluicemq");
     }
 
@@ -80,15 +80,7 @@ final class SluiceMqTarget implements BenchmarkTarget {
     }
 
     private List<String> options(ProcessSandbox sandbox) throws BenchmarkTargetException {
-        if (!limited) {
-            return List.of();
-        }
-        Path file = sandbox.directory().resolve("limits.yaml");
-        try {
-            return List.of("--config", Files.writeString(file, LIMITS).toString());
-        } catch (IOException e) {
-            throw new BenchmarkTargetException("cannot write " + file + ": " + e.getMessage(), e);
-        }
+        return limited ? List.of("--config", sandbox.write("limits.yaml", LIMITS).toString()) : List.of();
     }
 
     /**

@@ -35,6 +35,6 @@ class BenchmarkScenarioTest {
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessage(
                         "unknown scenario 'fast': expected one of transient-1x1, topic-20, confirm-500, 10q, paced,"
-                                + " persistent-500, persistent-10q, persistent-paced, jms-500, jms-persistent-500");
+                                + " persistent-500, persistent-1, persistent-10q, persistent-paced, jms-500, jms-persistent-500");
     }
 }

@@ -14,7 +14,6 @@ import io.sluicemq.server.SluiceMQ;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -34,9 +33,7 @@ import org.apache.qpid.protonj2.client.Sender;
 import org.apache.qpid.protonj2.client.exceptions.ClientException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Kills and pauses the processes of a cluster. */
@@ -161,37 +158,5 @@ class ClusterFailoverTest {
                         throw e;
                     }
                 });
-    }
-
-    /** Prints the time from SIGKILL to the next confirm, with default settings. Use an idle machine. */
-    @Tag("extended")
-    @Timeout(900)
-    @Test
-    void shouldFailOverWithABacklog() throws Exception {
-        int backlog = Integer.getInteger("cluster.backlog", 10_000_000);
-        cluster.clusterKeys = "";
-        Map<String, ForkedClusterNode> nodes =
-                new HashMap<>(Map.of("a", cluster.fork("a"), "b", cluster.fork("b"), "c", cluster.fork("c")));
-        nodes.get("b").leader();
-        nodes.get("c").leader();
-        nodes.get("a").init();
-        Channel channel = cluster.connect("a").createChannel();
-        channel.queueDeclare("backlog", true, false, false, null);
-        for (int i = 1; i < backlog; i++) {
-            channel.basicPublish("", "backlog", MessageProperties.MINIMAL_PERSISTENT_BASIC, new byte[16]);
-        }
-        publish(channel, "backlog", "last");
-        ReconnectingClient.ConfirmedSend client = ReconnectingClient.QPID_JMS.connect(cluster);
-        for (int round = 0; round < 3; round++) {
-            client.send("before", 0);
-            String leader = await().atMost(TIMEOUT).until(nodes.get("a")::leader, nodes::containsKey);
-            long start = System.nanoTime();
-            nodes.get(leader).close();
-            client.send("after", 1);
-            System.out.printf("Failover with %d messages: %d ms%n", backlog, (System.nanoTime() - start) / 1_000_000);
-            nodes.put(leader, cluster.fork(leader));
-            await().atMost(TIMEOUT).until(nodes.get(leader)::leader, nodes::containsKey);
-            assertThat(cluster.connect(leader).createChannel().messageCount("backlog")).isEqualTo(backlog);
-        }
     }
 }

@@ -1,0 +1,41 @@
+package io.sluicemq.bench;
+
+import java.nio.file.Path;
+import java.util.Optional;
+
+/** Three SluiceMQ nodes from this checkout, with default settings. Clients connect to the leader. */
+final class SluiceMqClusterTarget implements BenchmarkTarget {
+    static final String NAME = "sluicemq-cluster";
+
+    private final SluiceMqTarget single;
+
+    SluiceMqClusterTarget(Path checkout) {
+        this.single = new SluiceMqTarget(checkout);
+    }
+
+    @Override
+    public String name() {
+        return NAME;
+    }
+
+    @Override
+    public String details() {
+        return single.details().replace(HEAP, "three nodes, each with " + BenchmarkCluster.HEAP);
+    }
+
+    @Override
+    public Optional<String> skipReason(BenchmarkScenario scenario) {
+        return Optional.empty();
+    }
+
+    @Override
+    public void prepare(ProcessSandbox sandbox) throws BenchmarkTargetException, InterruptedException {
+        single.prepare(sandbox);
+    }
+
+    @Override
+    public Instance start(ProcessSandbox sandbox, int subscribers) throws BenchmarkTargetException, InterruptedException {
+        var cluster = new BenchmarkCluster(sandbox, single.launcher());
+        return new Instance(cluster.port(cluster.awaitLeader()), cluster.pids());
+    }
+}
