@@ -76,6 +76,8 @@
     <jline.version>4.6.0</jline.version>
     <re2j.version>1.8</re2j.version>
     <stringprep.version>2.2</stringprep.version>
+    <qpid-client.version>6.4.0</qpid-client.version>
+    <geronimo-jms.version>1.1.1</geronimo-jms.version>
     <qpid-jms.version>2.7.0</qpid-jms.version>
     <micrometer.version>1.18.0</micrometer.version>
     <prometheus-metrics.version>1.10.0</prometheus-metrics.version>

@@ -16,8 +16,6 @@
     <integration.forks>2</integration.forks>
     <artemis.version>2.57.0</artemis.version>
     <hornetq.version>2.4.7.Final</hornetq.version>
-    <qpid-client.version>6.4.0</qpid-client.version>
-    <geronimo-jms.version>1.1.1</geronimo-jms.version>
     <!-- Tests run against this broker instead of an embedded one, if set. -->
     <interop.uri/>
   </properties>

@@ -1,2 +1,2 @@
-/** Shared test support: manually driven event loops, a fake connection, log capture and TLS certificates. */
+/** Shared test support: manual event loops, a fake connection, log capture, certificates and a history checker. */
 package io.sluicemq.testkit;

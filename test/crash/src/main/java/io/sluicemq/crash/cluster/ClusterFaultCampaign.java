@@ -98,9 +98,11 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
         if (train) {
             cluster.await("node b leads", () -> cluster.admin("b", "transfer", "b").has("state"));
             workload.awaitProgress();
+            cluster.kill("a");
+            cluster.kill("c");
             cluster.stop("b");
             cluster.useCommand(KillableBrokerProcess.uncachedCommand("-XX:AOTCache=" + cache));
-            cluster.start("b");
+            cluster.startAll();
         }
     }
 

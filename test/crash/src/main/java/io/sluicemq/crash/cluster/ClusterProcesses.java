@@ -102,6 +102,10 @@ final class ClusterProcesses implements AutoCloseable {
     /** Starts the node unless it is running, and does not wait for it. */
     void start(String node) throws IOException {
         if (!processes.containsKey(node)) {
+            if (!Files.exists(data(node))) {
+                // This user replaces guest, so a start spends no time on password hashing.
+                Files.writeString(Files.createDirectory(data(node)).resolve("users.yaml"), "users: [{name: ann}]");
+            }
             List<String> line = new ArrayList<>(command);
             line.addAll(List.of("serve", "--config", directory.resolve(node + ".yaml").toString()));
             line.addAll(List.of("--data", data(node).toString(), "--port", Integer.toString(port(node))));
@@ -126,7 +130,8 @@ final class ClusterProcesses implements AutoCloseable {
     void stop(String node) throws InterruptedException {
         Process process = processes.get(node);
         process.destroy();
-        ClusterHistory.check(process.waitFor(TIMEOUT) && process.exitValue() == 0, "no clean shutdown", node);
+        boolean exited = process.waitFor(TIMEOUT.multipliedBy(3)); // it may be writing an AOT cache
+        ClusterHistory.check(exited && process.exitValue() == 0, "no clean shutdown", node);
         processes.remove(node);
     }
 
