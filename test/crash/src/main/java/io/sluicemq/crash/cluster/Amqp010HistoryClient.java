@@ -20,11 +20,22 @@ final class Amqp010HistoryClient implements HistoryClient {
     private final MessageProducer transactedProducer;
     private final Queue source;
     private MessageConsumer consumer;
+    private volatile JMSException failure;
+
+    static {
+        // The client can wait this long for a response on a connection that it has lost. The default is a minute.
+        System.setProperty("qpid.sync_op_timeout", "10000");
+    }
 
     Amqp010HistoryClient(int port, String queue) throws JMSException, QpidException, URLSyntaxException {
         connection = new AMQConnection("amqp://guest:guest@/?sync_publish='all'&failover='nofailover'"
                 + "&brokerlist='tcp://127.0.0.1:" + port + "?sasl_mechs='ANONYMOUS''");
         try {
+            Thread owner = Thread.currentThread();
+            connection.setExceptionListener(cause -> {
+                failure = cause;
+                owner.interrupt(); // a timed receive can wait forever for the dispatcher of a lost connection
+            });
             connection.start();
             transacted = connection.createSession(true, Session.SESSION_TRANSACTED);
             source = new AMQQueue(EXCHANGE, queue);
@@ -45,6 +56,9 @@ final class Amqp010HistoryClient implements HistoryClient {
 
     @Override
     public Received receive() throws JMSException {
+        if (failure != null) {
+            throw failure;
+        }
         if (consumer == null) {
             consumer = transacted.createConsumer(source);
         }

@@ -47,6 +47,9 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
     @Option(names = "--election-millis", description = "The nodes' cluster.election-timeout.")
     private int electionMillis = 1_000;
 
+    @Option(names = "--aot-cache", description = "An AOT cache to share between runs of one build; created if missing.")
+    private Path aotCache;
+
     private final PrintStream out;
 
     ClusterFaultCampaign(PrintStream out) {
@@ -66,7 +69,7 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
         var random = new Random(seed);
         try (var cluster = new ClusterProcesses(directory, Duration.ofMillis(electionMillis));
                 var workload = new HistoryWorkload(cluster)) {
-            start(cluster, workload, random, directory.resolve("node.aot"));
+            start(cluster, workload, random, aotCache == null ? directory.resolve("node.aot") : aotCache);
             runRounds(cluster, workload, random);
             checkLogs(cluster);
         } catch (AssertionError violation) {
@@ -81,17 +84,26 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
 
     private void start(ClusterProcesses cluster, HistoryWorkload workload, Random random, Path cache)
             throws IOException, InterruptedException {
-        boolean train = rounds >= ROUNDS_FOR_TRAINING;
+        List<String> cached = KillableBrokerProcess.uncachedCommand("-XX:AOTCache=" + cache);
+        boolean train = !Files.exists(cache) && (aotCache != null || rounds >= ROUNDS_FOR_TRAINING);
         if (train) {
             cluster.useCommand(KillableBrokerProcess.uncachedCommand("-XX:AOTCacheOutput=" + cache));
             cluster.start("b");
+            cluster.useCommand(KillableBrokerProcess.uncachedCommand());
+        } else {
+            cluster.useCommand(Files.exists(cache) ? cached : KillableBrokerProcess.command());
         }
-        cluster.useCommand(train ? KillableBrokerProcess.uncachedCommand() : KillableBrokerProcess.command());
         cluster.startAll();
         for (String node : ClusterProcesses.NODES) {
             cluster.await("node " + node + " starts", () -> cluster.status(node).has("state"));
         }
-        cluster.admin("a", "init", "a");
+        cluster.await("node a creates the cluster", () -> cluster.status("a").hasNonNull("cluster_id")
+                || cluster.admin("a", "init", "a").has("state"));
+        // On a busy machine, an election can interrupt the command before it has added every node.
+        for (String node : ClusterProcesses.NODES) {
+            cluster.await("node " + node + " joins", () -> cluster.status(node).hasNonNull("cluster_id")
+                    || cluster.admin("a", "add", node).has("state"));
+        }
         cluster.awaitHealthy();
         workload.start(random);
         workload.awaitProgress();
@@ -101,7 +113,7 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
             cluster.kill("a");
             cluster.kill("c");
             cluster.stop("b");
-            cluster.useCommand(KillableBrokerProcess.uncachedCommand("-XX:AOTCache=" + cache));
+            cluster.useCommand(cached);
             cluster.startAll();
         }
     }

@@ -181,7 +181,13 @@ final class HistoryWorkload implements AutoCloseable {
     void awaitProgress() throws InterruptedException {
         threads.forEach(thread -> stalled.put(thread.getName(), "no error"));
         cluster.await("all clients resume", () -> {
-            ClusterHistory.check(stalled.isEmpty(), "stalled", stalled);
+            for (Thread thread : threads) {
+                if (stalled.get(thread.getName()) instanceof String lastError) {
+                    var stall = new AssertionError(thread.getName() + " is stalled after " + lastError);
+                    stall.setStackTrace(thread.getStackTrace());
+                    throw stall;
+                }
+            }
             return true;
         });
     }

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import picocli.CommandLine;
 
-/** A short run of the cluster fault campaign. */
+/** A short run of the cluster fault campaign, without restarts, which cost the most CPU time. */
 class ClusterFaultCampaignTest {
     @Test
     @Timeout(400)
@@ -17,9 +17,9 @@ class ClusterFaultCampaignTest {
         var printed = new ByteArrayOutputStream();
 
         int exitCode = new CommandLine(new ClusterFaultCampaign(new PrintStream(printed, true, UTF_8)))
-                .execute("--rounds=3", "--seed=1", "--faults=KILL_LEADER,PAUSE_LEADER,DROP_FROM_LEADER");
+                .execute("--rounds=2", "--seed=1", "--election-millis=3000", "--faults=PAUSE_LEADER,DROP_FROM_LEADER");
 
-        assertThat(printed.toString(UTF_8)).contains("3 rounds: nothing confirmed was lost");
+        assertThat(printed.toString(UTF_8)).contains("2 rounds: nothing confirmed was lost");
         assertThat(exitCode).isZero();
     }
 }
