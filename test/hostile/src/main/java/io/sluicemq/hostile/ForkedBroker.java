@@ -62,6 +62,11 @@ public final class ForkedBroker implements AutoCloseable {
         return port;
     }
 
+    /** Sends SIGKILL and waits for the process to exit. */
+    public void kill() {
+        process.destroyForcibly().onExit().join();
+    }
+
     public boolean alive() {
         return process.isAlive();
     }

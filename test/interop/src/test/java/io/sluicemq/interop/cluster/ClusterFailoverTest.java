@@ -10,6 +10,7 @@ import static org.awaitility.Awaitility.await;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.interop.xa.XaQueues;
 import io.sluicemq.server.SluiceMQ;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -22,6 +23,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import javax.transaction.xa.Xid;
 import org.apache.qpid.protonj2.client.Client;
 import org.apache.qpid.protonj2.client.ConnectionOptions;
 import org.apache.qpid.protonj2.client.Delivery;
@@ -80,6 +82,23 @@ class ClusterFailoverTest {
         for (ReconnectingClient client : ReconnectingClient.values()) {
             assertThat(drain(reader, client.name())).as(client.name()).containsExactly("before", "after");
         }
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldKeepAPreparedXaBranchAfterTheLeaderIsKilled() throws Exception {
+        ForkedClusterNode leader = cluster.fork("a");
+        cluster.start("b");
+        cluster.start("c");
+        leader.init();
+        cluster.connect("a");
+        Xid xid = XaQueues.prepare(cluster.port("a"));
+        assertThat(leader.leader()).isEqualTo("a");
+
+        leader.close();
+
+        cluster.connect("b");
+        XaQueues.assertCommits(cluster.port("b"), xid);
     }
 
     @Test

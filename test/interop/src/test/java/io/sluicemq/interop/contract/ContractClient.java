@@ -22,7 +22,15 @@ enum ContractClient {
     }
 
     boolean supports(ContractFeature feature) {
-        return !driver.unsupported().containsKey(feature);
+        return whyUnsupported(feature) == null;
+    }
+
+    /** Returns null if the client supports the feature. */
+    String whyUnsupported(ContractFeature feature) {
+        if (feature == ContractFeature.XA && Stream.of(XaClient.values()).noneMatch(xa -> xa.name().equals(name()))) {
+            return "The client has no XA on this protocol.";
+        }
+        return driver.unsupported().get(feature);
     }
 
     /** Whether the comma-separated system property {@code contract.clients} names this client, or is not set. */

@@ -82,6 +82,12 @@ final class ContractFixture {
         return connect(client, true).session();
     }
 
+    /** The caller closes the connection. */
+    XaWorker xa() throws Exception {
+        return XaClient.valueOf(client.name())
+                .connect(broker.server().amqpPort(), ContractBroker.USER, ContractBroker.PASSWORD);
+    }
+
     JmsContractSession jmsSession() throws Exception {
         return (JmsContractSession) session();
     }

@@ -48,7 +48,7 @@ class SupportTableTest {
     private static String page() {
         List<String> reasons = Stream.of(ContractFeature.values())
                 .flatMap(feature -> Stream.of(ContractClient.values())
-                        .map(client -> client.driver.unsupported().get(feature)))
+                        .map(client -> client.whyUnsupported(feature)))
                 .filter(Objects::nonNull)
                 .distinct()
                 .toList();
@@ -56,7 +56,7 @@ class SupportTableTest {
         page.append(row("Feature", client -> client.title)).append(row("---", _ -> "---"));
         for (ContractFeature feature : ContractFeature.values()) {
             page.append(row(feature.description, client -> {
-                String reason = client.driver.unsupported().get(feature);
+                String reason = client.whyUnsupported(feature);
                 return reason == null ? "Yes" : "No (" + (reasons.indexOf(reason) + 1) + ")";
             }));
         }

@@ -1,0 +1,33 @@
+package io.sluicemq.interop.contract;
+
+import io.sluicemq.interop.qpid.QpidClient;
+import jakarta.jms.XAConnection;
+import java.util.Map;
+import org.apache.qpid.client.AMQConnectionFactory;
+
+/** The clients that support XA. Each has the name of its {@link ContractClient}. */
+public enum XaClient {
+    ARTEMIS,
+    HORNETQ,
+    QPID_0_10;
+
+    public XaWorker connect(int port) throws Exception {
+        return connect(port, "guest", "guest");
+    }
+
+    XaWorker connect(int port, String user, String password) throws Exception {
+        Object connection = switch (this) {
+            case ARTEMIS, HORNETQ ->
+                CoreClient.call(CoreClient.valueOf(name()).factory(port, Map.of()), "createXAConnection", user, password);
+            case QPID_0_10 -> {
+                String url = "amqp://" + user + ":" + password + "@/?brokerlist='tcp://127.0.0.1:" + port
+                        + "?sasl_mechs='PLAIN''";
+                synchronized (QpidClient.class) { // it changes the client's default version
+                    yield new AMQConnectionFactory(url).createXAConnection();
+                }
+            }
+        };
+        return new XaWorker(
+                connection instanceof XAConnection jakarta ? jakarta : (XAConnection) JavaxJmsAdapter.adapt(connection));
+    }
+}

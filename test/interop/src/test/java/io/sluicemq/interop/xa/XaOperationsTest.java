@@ -1,0 +1,103 @@
+package io.sluicemq.interop.xa;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sluicemq.cli.admin.XaCommand;
+import io.sluicemq.dist.Main;
+import io.sluicemq.interop.contract.XaClient;
+import io.sluicemq.interop.contract.XaWorker;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.testkit.ChildJvm;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import javax.transaction.xa.XAException;
+import javax.transaction.xa.Xid;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
+
+/** What operators do with a broker that has a prepared branch. */
+class XaOperationsTest {
+
+    @TempDir
+    Path directory;
+
+    private SluiceMQ start(String data) throws Exception {
+        Path config = Files.writeString(directory.resolve("sluicemq.yaml"), "storage: {segment-size: 4MiB}");
+        return SluiceMQ.builder().config(config).port(0).httpPort(0).data(directory.resolve(data)).start();
+    }
+
+    private static String xa(SluiceMQ broker, String arguments) {
+        StringWriter output = new StringWriter();
+        PrintWriter writer = new PrintWriter(output);
+        String line = arguments + " --url " + broker.httpUri().orElseThrow();
+        int code = new CommandLine(new XaCommand()).setOut(writer).setErr(writer).execute(line.split(" ", -1));
+        return code + ": " + output;
+    }
+
+    @Test
+    void shouldListAndCompleteBranchesFromTheCommandLine() throws Exception {
+        try (SluiceMQ broker = start("data");
+                XaWorker worker = XaClient.QPID_0_10.connect(broker.amqpPort())) {
+            for (boolean commit : List.of(true, false)) {
+                Xid xid = XaQueues.prepare(broker.amqpPort());
+                String id = XaWorker.textOf(xid);
+                assertThat(xa(broker, "list")).containsPattern(id + " +prepared +guest .* 1 +1 +in,out");
+                assertThat(xa(broker, "forget " + id)).startsWith("1: ").contains("is prepared");
+                assertThat(xa(broker, (commit ? "commit " : "rollback ") + id)).startsWith("0: ");
+                XaQueues.assertReady(broker.amqpPort(), commit ? 0 : 1, commit ? 1 : 0);
+                assertThatThrownBy(() -> worker.resource.commit(xid, false))
+                        .hasFieldOrPropertyWithValue("errorCode", commit ? XAException.XA_HEURCOM : XAException.XA_HEURRB);
+                if (commit) {
+                    worker.resource.forget(xid);
+                } else {
+                    assertThat(xa(broker, "forget " + id)).startsWith("0: Forgot");
+                }
+                assertThat(xa(broker, "commit " + id)).contains("no branch");
+            }
+            assertThat(xa(broker, "commit nonsense")).contains("invalid XID");
+        }
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldKeepABranchThroughBackupAndRepair() throws Exception {
+        Path backup = directory.resolve("backup");
+        Xid xid;
+        try (SluiceMQ broker = start("data");
+                XaWorker worker = XaClient.QPID_0_10.connect(broker.amqpPort())) {
+            xid = XaQueues.prepare(broker.amqpPort());
+            for (String text : List.of("to be corrupted", "intact")) {
+                Xid other = worker.begin();
+                worker.send("out", text);
+                worker.prepare(other);
+                worker.resource.rollback(other);
+            }
+            run("backup", "--data", directory.resolve("data").toString(), backup.toString());
+        }
+        try (Stream<Path> files = Files.walk(backup)) {
+            for (Path file : files.filter(Files::isRegularFile).toList()) {
+                String content = Files.readString(file, ISO_8859_1);
+                Files.writeString(file, content.replace("to be corrupted", "TO BE CORRUPTED"), ISO_8859_1);
+            }
+        }
+        assertThat(run("journal", "repair", backup.toString())).contains("2 messages salvaged").doesNotContain("FOUND");
+        try (SluiceMQ broker = start("backup")) {
+            XaQueues.assertCommits(broker.amqpPort(), xid);
+        }
+    }
+
+    private static String run(String... arguments) throws Exception {
+        Process process = ChildJvm.builder(List.of(), Main.class, List.of(arguments)).redirectErrorStream(true).start();
+        String output = new String(process.getInputStream().readAllBytes(), ISO_8859_1);
+        assertThat(process.waitFor()).as(output).isZero();
+        return output;
+    }
+}
