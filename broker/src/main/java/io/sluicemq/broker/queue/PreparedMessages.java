@@ -55,6 +55,10 @@ public final class PreparedMessages {
         this.onRequeued = onRequeued;
     }
 
+    boolean isEmpty() {
+        return byBranch.isEmpty();
+    }
+
     /** Takes over the records of promised messages; {@code reserved} is as for {@link Queue#enqueue}. */
     public void hold(long branch, List<CommittedMessage> messages, boolean reserved, List<QueueEntry> acknowledged) {
         List<PreparedSend> sends = messages.stream().map(each -> new PreparedSend(each, queue.isJournaled())).toList();
@@ -67,6 +71,7 @@ public final class PreparedMessages {
     /** Applies the outcome. For a commit, the sessions must have settled their deliveries first. */
     public void resolve(long branch, boolean commit) {
         List<Hold> holds = byBranch.remove(branch);
+        queue.markUsed();
         if (queue.isJournaled()) {
             queue.journal().recordXa(
                     new XaRecord.Resolved(branch, queue.id(), commit, queue.loop().currentTimeMillis()));

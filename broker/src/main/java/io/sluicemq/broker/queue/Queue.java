@@ -920,8 +920,9 @@ public final class Queue implements QueueContext {
                 virtualHost, id, name, false, spec.exclusive(), spec.autoDelete(), null, spec.arguments());
     }
 
+    @Override
     public boolean hasPrepared() {
-        return prepared != null;
+        return prepared != null && !prepared.isEmpty();
     }
 
     public PreparedMessages prepared() {

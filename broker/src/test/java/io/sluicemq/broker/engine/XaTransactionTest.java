@@ -354,4 +354,18 @@ class XaTransactionTest {
         use(broker.crashAndReopen());
         assertThat(inDoubt()).isEmpty();
     }
+
+    @Test
+    void shouldNotExpireAQueueWhileItsMessagesArePrepared() {
+        work(SETUP, 0);
+        client.declaresDurable("expiring", Map.of("x-expires", 10));
+        client.does(() -> xa.publish(XID, persistent("expiring", "z"), null));
+        end();
+        expect(Code.XA_OK, done -> xa.prepare(XID, done));
+        broker.advanceMillis(20);
+        expect(Code.XA_OK, done -> xa.commit(XID, false, done));
+        assertThat(broker.queue("expiring").ready()).isOne();
+        broker.advanceMillis(20);
+        assertThat(broker.counters().queues()).isEqualTo(3);
+    }
 }

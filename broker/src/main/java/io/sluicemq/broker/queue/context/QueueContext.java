@@ -19,6 +19,9 @@ public interface QueueContext extends QueueEntryOwner {
 
     boolean isRemoved();
 
+    /** Returns whether it holds messages for a prepared XA branch. */
+    boolean hasPrepared();
+
     /** Deletes the queue, dropping its messages and cancelling its consumers, once its dead letters are safe. */
     void remove();
 

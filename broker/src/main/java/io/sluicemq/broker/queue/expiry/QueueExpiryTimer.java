@@ -36,6 +36,9 @@ public final class QueueExpiryTimer {
 
     /** Producers use a deferral queue whenever it has messages, so it must be empty at two checks in a row. */
     private void onExpired() {
+        if (queue.hasPrepared()) {
+            return; // the completion of the branch restarts the timer
+        }
         boolean empty = queue.account().usedMessages() == 0;
         if (!DeferralQueue.isName(queue.name()) || (empty && wasEmpty)) {
             queue.remove();
