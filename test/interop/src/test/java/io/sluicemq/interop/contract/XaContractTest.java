@@ -98,7 +98,8 @@ class XaContractTest {
             first.end(nested);
             first.resource.commit(nested, true);
             first.resource.start(xid, XAResource.TMRESUME);
-            assertThat(first.resource.isSameRM(second.resource)).isTrue();
+            // HornetQ compares its session factories instead of the broker's ID.
+            assertThat(first.resource.isSameRM(second.resource)).isEqualTo(fixture.client != ContractClient.HORNETQ);
             second.resource.start(xid, XAResource.TMJOIN);
             second.send(queue.name(), "joined");
             second.end(xid);
