@@ -4,6 +4,7 @@ import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -85,4 +86,23 @@ public interface AddressOperations {
 
     /** Returns whether the name is a temporary destination of a linked broker, to which clients may publish. */
     boolean isRemote(String name);
+
+    /** Returns a generated-queue name for a client's ID. Declaring it as exclusive needs no permission. */
+    String temporaryQueueName(String id);
+
+    /** Returns the suffix of this node's generated names, which is unique to the node and survives restarts. */
+    String nodeSuffix();
+
+    /**
+     * Reports the existing queues and temporary topics, runs {@code listed}, and then reports each creation and
+     * deletion. The queues of subscriptions and links are omitted. The names are not filtered by permission.
+     *
+     * @param names selects the destinations; it runs on another loop
+     * @return stops the reports, but not {@code listed}; must be run before the session closes
+     */
+    Runnable watchDestinations(Predicate<String> names, DestinationListener listener, Runnable listed);
+
+    interface DestinationListener {
+        void onChanged(String name, boolean topic, boolean exists);
+    }
 }

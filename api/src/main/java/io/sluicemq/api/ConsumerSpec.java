@@ -29,6 +29,9 @@ public record ConsumerSpec(
         @Nullable MessageFilter filter,
         Map<String, @Nullable Object> arguments) {
 
+    /** An argument: while the queue has consumers with it, only one of them receives messages. */
+    public static final String SINGLE_ACTIVE = "x-exclusive-dispatch";
+
     /** The credit that a delivery requires in addition to prefetch capacity. */
     public enum CreditMode {
         NONE,

@@ -2,6 +2,7 @@ package io.sluicemq.broker.address;
 
 import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.QualifiedQueueName;
 import io.sluicemq.api.SubscriptionInfo;
@@ -20,6 +21,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /** Changes the topology only through its session, which authorizes each step. */
 @LoopOwned
@@ -30,14 +32,14 @@ public final class SessionAddressOperations implements AddressOperations {
 
     private static final String SEPARATOR = "::";
 
-    private final TopologyOperations session;
+    private final BrokerSession session;
     private final VirtualHost host;
     /** Returns the targets of an exchange and a routing key. */
     private final BiFunction<String, String, QueueProxy[]> router;
 
     private final Set<String> temporaryTopics = new HashSet<>(0);
 
-    public SessionAddressOperations(TopologyOperations session, VirtualHost host, BiFunction<String, String, QueueProxy[]> router) {
+    public SessionAddressOperations(BrokerSession session, VirtualHost host, BiFunction<String, String, QueueProxy[]> router) {
         this.router = router;
         this.session = session;
         this.host = host;
@@ -205,5 +207,22 @@ public final class SessionAddressOperations implements AddressOperations {
         TopicRoute route = topic(topic);
         QueueProxy[] targets = router.apply(route.exchange(), route.routingKey() == null ? "" : route.routingKey());
         return Arrays.stream(targets).map(target -> target.queue().spec()).toList();
+    }
+
+    @Override
+    public String temporaryQueueName(String id) {
+        return QueueSpec.GENERATED_NAME_PREFIX + id + nodeSuffix();
+    }
+
+    @Override
+    public String nodeSuffix() {
+        return host.replyRoutes().ownSuffix();
+    }
+
+    @Override
+    public Runnable watchDestinations(Predicate<String> names, DestinationListener listener, Runnable listed) {
+        DestinationWatch watch = new DestinationWatch(host, session.loop(), names, listener);
+        watch.start(listed);
+        return watch::stop;
     }
 }

@@ -149,7 +149,9 @@ final class Authorizer {
             return bindFrom(topic.exchange(), topic.routingKey());
         }
         String name = queue.name();
-        boolean own = name.isEmpty() ? queue.exclusive() : isOwn(name);
+        boolean generated = name.isEmpty()
+                || (name.startsWith(QueueSpec.GENERATED_NAME_PREFIX) && host.table().queue(name) == null);
+        boolean own = generated ? queue.exclusive() : isOwn(name);
         boolean autoCreated = Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED));
         String named = name.isEmpty() ? QueueSpec.GENERATED_NAME_PREFIX : name;
         if (!own && !(autoCreated && host.isDeadLetterAddress(name))

@@ -7,6 +7,10 @@ public interface TopologyListener {
 
     default void onQueueAdded(QueueProxy queue) {}
 
+    default void onQueueRemoved(QueueProxy queue) {}
+
+    default void onExchangeChanged(String name, boolean exists) {}
+
     /** A new routing table was published. */
     default void onRoutesChanged() {}
 }

@@ -124,6 +124,7 @@ public final class TopologyWriter {
             }
             home.counters.exchanges++;
             host.updateExchangeAccount(spec.name());
+            host.topologyListeners().forEach(listener -> listener.onExchangeChanged(spec.name(), true));
         }
         TopologyRecord record = spec.durable()
                 ? new TopologyRecord.ExchangeDeclared(
@@ -297,6 +298,9 @@ public final class TopologyWriter {
         published.publish(applied.table());
         host.routesChanged();
         host.onUnbound(applied.removedBindings(), before);
+        for (Exchange<QueueProxy> exchange : applied.deletedExchanges()) {
+            host.topologyListeners().forEach(listener -> listener.onExchangeChanged(exchange.name(), false));
+        }
         if (!applied.deletedExchanges().isEmpty()) {
             host.pruneExchangeAccounts(applied.deletedExchanges());
         }
@@ -652,6 +656,7 @@ public final class TopologyWriter {
                     .removeQueue(queue.name()) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 publish(applied, null);
             }
+            host.topologyListeners().forEach(listener -> listener.onQueueRemoved(listed));
             if (queue.owner() instanceof QueueOwner owner) {
                 home.loop.send(owner.context().loop, () -> owner.removeOwnedQueue(listed));
             }

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.consumer;
 
+import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -93,7 +94,12 @@ public final class QueueConsumers {
 
     /** Returns false for a standby consumer of a single-active-consumer queue. */
     public boolean isEligible(QueueConsumer consumer) {
-        return !singleActive || consumer == active || !consumer.isLocal();
+        return active == null || consumer == active || !consumer.isLocal();
+    }
+
+    private boolean mayBecomeActive(QueueConsumer consumer) {
+        return consumer.isLocal()
+                && (singleActive || consumer.spec().arguments().containsKey(ConsumerSpec.SINGLE_ACTIVE));
     }
 
     public boolean hasSharedCredit() {
@@ -120,7 +126,7 @@ public final class QueueConsumers {
         if (consumer.spec().sharedCredit()) {
             sharing++;
         }
-        if (singleActive && active == null && consumer.isLocal()) {
+        if (active == null && mayBecomeActive(consumer)) {
             active = consumer;
         }
         offer(consumer);
@@ -155,12 +161,14 @@ public final class QueueConsumers {
         if (consumer == active) {
             active = null;
             for (QueueConsumer next : all) {
-                if (next.isLocal() && (active == null || next.spec().priority() > active.spec().priority())) {
+                if (mayBecomeActive(next) && (active == null || next.spec().priority() > active.spec().priority())) {
                     active = next;
                 }
             }
             if (active != null) {
                 offer(active);
+            } else if (!singleActive) {
+                all.forEach(this::offer);
             }
         }
         return true;

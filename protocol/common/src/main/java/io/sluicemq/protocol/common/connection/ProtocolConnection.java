@@ -291,7 +291,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         }
     }
 
-    private void resumeChannels() {
+    protected void resumeChannels() {
         channels().forEach(ProtocolChannel::resume);
     }
 
@@ -488,7 +488,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         }
     }
 
-    private void onSessionClosed() {
+    protected void onSessionClosed() {
         if (phase == Phase.CLOSING_BY_PEER) {
             sendCloseResponse();
             close();

@@ -1,0 +1,78 @@
+package io.sluicemq.broker.address;
+
+import io.sluicemq.api.AddressOperations;
+import io.sluicemq.api.TopologyOperations;
+import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.vhost.TopologyListener;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.function.Predicate;
+
+/** Forwards topology changes from the home loop to a client's; see {@link AddressOperations#watchDestinations}. */
+final class DestinationWatch implements TopologyListener {
+    private final VirtualHost host;
+    private final Loop client;
+    private final Predicate<String> names;
+    private final AddressOperations.DestinationListener listener;
+
+    /** Accessed only on the client's loop. */
+    private boolean stopped;
+
+    DestinationWatch(
+            VirtualHost host, Loop client, Predicate<String> names, AddressOperations.DestinationListener listener) {
+        this.host = host;
+        this.client = client;
+        this.names = names;
+        this.listener = listener;
+    }
+
+    // Both directions use execute, so that nothing runs inline while the topology or its listeners are changing.
+    void start(Runnable listed) {
+        host.home().loop.execute(() -> {
+            host.topologyListeners().add(this);
+            host.table().queues().forEach(this::onQueueAdded);
+            host.table().exchanges().forEach(exchange -> onExchangeChanged(exchange.name(), true));
+            client.execute(listed);
+        });
+    }
+
+    void stop() {
+        stopped = true;
+        host.home().loop.execute(() -> host.topologyListeners().remove(this));
+    }
+
+    @Override
+    public void onQueueAdded(QueueProxy queue) {
+        onQueueChanged(queue.queue().spec(), true);
+    }
+
+    @Override
+    public void onQueueRemoved(QueueProxy queue) {
+        onQueueChanged(queue.queue().spec(), false);
+    }
+
+    private void onQueueChanged(TopologyOperations.QueueSpec queue, boolean exists) {
+        if (!queue.arguments().containsKey(TopologyOperations.QueueSpec.SUBSCRIPTION_TOPIC)
+                && LinkQueueSpec.linkOf(queue) == null) {
+            report(queue.name(), false, exists);
+        }
+    }
+
+    @Override
+    public void onExchangeChanged(String name, boolean exists) {
+        if (name.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)) {
+            report(name, true, exists);
+        }
+    }
+
+    private void report(String name, boolean topic, boolean exists) {
+        if (names.test(name)) {
+            client.execute(() -> {
+                if (!stopped) {
+                    listener.onChanged(name, topic, exists);
+                }
+            });
+        }
+    }
+}
