@@ -21,6 +21,7 @@
     <module>protocol/amqp091</module>
     <module>protocol/core</module>
     <module>protocol/amqp010</module>
+    <module>protocol/openwire</module>
     <module>protocol/amqp10</module>
     <module>security</module>
     <module>cluster</module>
@@ -293,6 +294,11 @@
       <dependency>
         <groupId>io.sluicemq</groupId>
         <artifactId>sluicemq-protocol-amqp010</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.sluicemq</groupId>
+        <artifactId>sluicemq-protocol-openwire</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

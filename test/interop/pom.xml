@@ -14,6 +14,8 @@
     <!-- Password hashing and TLS need the optimizing compiler. -->
     <test.jit>${test.jit.optimizing}</test.jit>
     <integration.forks>2</integration.forks>
+    <activemq.version>6.3.3</activemq.version>
+    <activemq5.version>5.19.9</activemq5.version>
     <artemis.version>2.57.0</artemis.version>
     <hornetq.version>2.4.7.Final</hornetq.version>
     <!-- Tests run against this broker instead of an embedded one, if set. -->
@@ -143,6 +145,12 @@
       <version>${artemis.version}</version>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>org.apache.activemq</groupId>
+      <artifactId>activemq-client</artifactId>
+      <version>${activemq.version}</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
   <build>
     <plugins>
@@ -203,6 +211,28 @@
                   <groupId>org.jboss.spec.javax.jms</groupId>
                   <artifactId>jboss-jms-api_2.0_spec</artifactId>
                   <version>1.0.0.Final</version>
+                </artifactItem>
+              </artifactItems>
+            </configuration>
+          </execution>
+          <execution>
+            <id>copy-activemq5-client</id>
+            <goals>
+              <goal>copy</goal>
+            </goals>
+            <phase>process-test-resources</phase>
+            <configuration>
+              <outputDirectory>${project.build.directory}/clients/activemq5</outputDirectory>
+              <artifactItems>
+                <artifactItem>
+                  <groupId>org.apache.activemq</groupId>
+                  <artifactId>activemq-client</artifactId>
+                  <version>${activemq5.version}</version>
+                </artifactItem>
+                <artifactItem>
+                  <groupId>jakarta.jms</groupId>
+                  <artifactId>jakarta.jms-api</artifactId>
+                  <version>2.0.3</version>
                 </artifactItem>
               </artifactItems>
             </configuration>

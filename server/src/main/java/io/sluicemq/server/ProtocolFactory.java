@@ -16,6 +16,7 @@ import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolProvider;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.core.CoreProvider;
+import io.sluicemq.protocol.openwire.OpenWireProvider;
 import io.sluicemq.selector.InvalidSelectorException;
 import io.sluicemq.selector.SelectorCompiler;
 import io.sluicemq.server.config.LimitsConfig;
@@ -32,7 +33,7 @@ final class ProtocolFactory {
 
     /** @param virtualHosts a live, thread-safe view */
     ProtocolFactory(ServerConfig config, Set<String> virtualHosts, Supplier<BrokerLinkEngine> links) {
-        providers = List.of(new Amqp091Provider(), new Amqp10Provider(links), new Amqp010Provider(), new CoreProvider());
+        providers = List.of(new Amqp091Provider(), new Amqp10Provider(links), new Amqp010Provider(), new CoreProvider(), new OpenWireProvider());
         settings = settingsOf(config, virtualHosts);
     }
 

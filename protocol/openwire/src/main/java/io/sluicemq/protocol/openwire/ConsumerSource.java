@@ -1,0 +1,223 @@
+package io.sluicemq.protocol.openwire;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.AddressOperations;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.ConnectionDetails;
+import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.PortableMessage.Body;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.address.JmsSourceResolver;
+import io.sluicemq.protocol.common.connection.FramedBody;
+import io.sluicemq.protocol.common.consumer.CreditedConsumer;
+import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
+import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
+import io.sluicemq.protocol.openwire.codec.OpenWireType;
+import io.sluicemq.protocol.openwire.codec.OpenWireWriter;
+import io.sluicemq.protocol.openwire.message.OpenWireConverter;
+import io.sluicemq.protocol.openwire.message.OpenWireMessageFormat;
+import org.jspecify.annotations.Nullable;
+
+/** One of the queues from which an {@link OpenWireConsumer} receives. Each has its own prefetch window. */
+@LoopOwned
+final class ConsumerSource extends CreditedConsumer {
+    private final OpenWireConnection connection;
+    private final OpenWireConsumer consumer;
+    private final JmsSourceResolver.Source source;
+
+    /** Null for a wildcard topic, whose messages each have their own destination. */
+    private final byte @Nullable [] destination;
+
+    /** Whether the consumer continues without this queue. */
+    private final boolean optional;
+
+    /** The deliveries in the client's prefetch buffer. */
+    private int prefetched;
+
+    private boolean draining;
+    private boolean exhausted;
+
+    ConsumerSource(
+            OpenWireConnection connection,
+            OpenWireConsumer consumer,
+            JmsDestination part,
+            JmsSourceResolver.Source source,
+            boolean optional) {
+        super(connection);
+        this.connection = connection;
+        this.consumer = consumer;
+        this.source = source;
+        this.optional = optional;
+        this.destination = part.topic() && DestinationSyntax.isWildcard(part.name())
+                ? null
+                : new OpenWireWriter().destination(part).toBytes();
+    }
+
+    void open(ConsumerSpec spec, Callback<ConsumerHandle> callback) {
+        if (!consumer.add(this)) {
+            close(() -> callback.onFailure(new BrokerError.Unavailable("the consumer is closed")));
+            return;
+        }
+        subscribe(spec, Callback.of(callback::onSuccess, error -> {
+            if (optional) {
+                consumer.remove(this);
+            }
+            callback.onFailure(error);
+        }));
+    }
+
+    /** Cancels the consumer and deletes a subscription that ends with it. */
+    void close(Runnable done) {
+        cancel(() -> {
+            if (source.deleteOnClose()) {
+                connection.session().addresses().deleteTemporary(source.queue(), Callback.always(done));
+            } else {
+                done.run();
+            }
+        });
+    }
+
+    ConnectionDetails.Link details() {
+        return new ConnectionDetails.Link(consumer.name(), "consumer", source.queue(), messageCredit());
+    }
+
+    // ---- credit
+
+    void onConsumed(int messages) {
+        prefetched = Math.max(0, prefetched - messages);
+    }
+
+    void fillWindow(int prefetch) {
+        setCredit(exhausted ? 0 : Math.max(0, prefetch - prefetched), UNLIMITED);
+    }
+
+    void setPulling(boolean pulling) {
+        boolean hadCredit = messageCredit() > 0;
+        setCredit(pulling ? 1 : 0, UNLIMITED);
+        if (hadCredit && !pulling) {
+            recall(() -> {});
+        }
+    }
+
+    /** Continues a browse, and returns whether it has reached the end of the queue. */
+    boolean browse() {
+        if (!exhausted && !draining && messageCredit() > 0) {
+            draining = true;
+            drain(() -> {
+                draining = false;
+                exhausted = messageCredit() > 0;
+                consumer.scheduleUpdate();
+            });
+        }
+        return exhausted;
+    }
+
+    @Override
+    protected boolean fits(Delivery delivery, long creditBytes) {
+        return consumer.acceptsDelivery();
+    }
+
+    // ---- dispatch
+
+    @Override
+    protected long send(Delivery delivery) {
+        Message message = delivery.message();
+        ForeignMessageCache.Converted<OpenWireHeader> converted = OpenWireConverter.toOpenWire(message);
+        long id = connection.newDeliveryId();
+        OpenWireHeader header = converted.header();
+        if (!(message.format() instanceof OpenWireMessageFormat)) {
+            // A failover client discards a message whose producer and sequence it has seen before.
+            header = header.withSequence(connection.firstDeliveryId(), 1 + id - connection.firstDeliveryId());
+        }
+        if (header.replyTo() instanceof JmsDestination replyTo && replyTo.temporary()) {
+            connection.dispatcher().advisories().announce(replyTo);
+            header = header.withReplyTo(connection.dispatcher().destinations().toClient(replyTo));
+        }
+        write(delivery, id, header, converted.body());
+        prefetched++;
+        consumer.onSent(id, delivery, header, this);
+        return 0;
+    }
+
+    private void write(Delivery delivery, long id, OpenWireHeader header, Body.Data body) {
+        byte[] target = destination == null ? topicOf(delivery.message()) : destination;
+        int redeliveries = Math.max(delivery.deliveryCount(), delivery.redelivered() ? 1 : 0);
+        ByteBuf buffer = connection.out();
+        int start = buffer.writerIndex();
+        OpenWireWriter out = new OpenWireWriter(buffer).int32(0).command(OpenWireType.MESSAGE_DISPATCH);
+        header.writeHead(out.raw(consumer.encodedId()).raw(target).bool(true), target, id, expiration(delivery, header));
+        int length = header.hasContent() ? body.length() : 0;
+        if (header.hasContent()) {
+            out.int32(length);
+        }
+        if (length < FramedBody.MIN_BYTES) {
+            header.writeTail(out.raw(body.bytes(), body.from(), body.from() + length), redeliveries).int32(redeliveries);
+            buffer.setInt(start, buffer.writerIndex() - start - Integer.BYTES);
+        } else {
+            byte[] tail = header.writeTail(new OpenWireWriter(), redeliveries).int32(redeliveries).toBytes();
+            buffer.setInt(start, buffer.writerIndex() - start - Integer.BYTES + length + tail.length);
+            connection.write(new LargeContent(body, tail));
+        }
+    }
+
+    private static byte[] topicOf(Message message) {
+        String name = OpenWireHeader.isReadable(message.routingKey())
+                ? message.routingKey()
+                : AddressOperations.TOPIC_EXCHANGE;
+        return new OpenWireWriter().destination(new JmsDestination(name, true, false)).toBytes();
+    }
+
+    /** The client discards expired messages, so a dead letter must not keep its original expiration. */
+    private static long expiration(Delivery delivery, OpenWireHeader header) {
+        if (delivery.message().ttlMillis() == Message.NO_TTL) {
+            return 0;
+        }
+        boolean declared = header.expiration() > 0 || delivery.expiresAtMillis() == Delivery.NEVER;
+        return declared ? header.expiration() : delivery.expiresAtMillis();
+    }
+
+    private static final class LargeContent extends FramedBody {
+        private final byte[] tail;
+
+        LargeContent(Body.Data body, byte[] tail) {
+            super(body.bytes(), body.from(), body.length(), body.length(), tail.length);
+            this.tail = tail;
+        }
+
+        @Override
+        protected byte[] prefix(int size, boolean first, boolean last) {
+            return new byte[0];
+        }
+
+        @Override
+        protected byte[] suffix(boolean last) {
+            return tail;
+        }
+    }
+
+    // ---- disconnection
+
+    @Override
+    protected void onCancelledByBroker(String reason) {
+        if (optional) {
+            consumer.remove(this);
+        } else {
+            consumer.disconnect(OpenWireError.general(reason));
+        }
+    }
+
+    @Override
+    protected void onTooSlow(DisconnectScope scope) {
+        consumer.disconnect(OpenWireError.limit(TOO_SLOW));
+    }
+
+    @Override
+    public void onAckTimeout(String reason) {
+        consumer.disconnect(OpenWireError.general("acknowledgement timed out. " + reason));
+    }
+}

@@ -1,0 +1,211 @@
+package io.sluicemq.protocol.openwire;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.TransportConnection;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.ProtocolContext;
+import io.sluicemq.protocol.common.ProtocolSettings;
+import io.sluicemq.protocol.common.connection.ProtocolConnection;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Other;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Request;
+import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
+import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
+import io.sluicemq.protocol.openwire.codec.OpenWireType;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** An OpenWire connection: its lifecycle, and the responses to its commands. */
+@LoopOwned
+final class OpenWireConnection extends ProtocolConnection {
+    private static final Logger LOG = LoggerFactory.getLogger(OpenWireConnection.class);
+
+    private final ProtocolSettings settings;
+    private final OpenWireHandshake handshake;
+    private final OpenWireInput input;
+
+    /** Random, so that an acknowledgement from before a reconnection cannot name another message. */
+    private final long firstDeliveryId = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
+
+    private long nextDeliveryId = firstDeliveryId;
+    private @Nullable OpenWireDispatcher dispatcher;
+    private @Nullable Request closeRequest;
+
+    OpenWireConnection(TransportConnection transport, ProtocolContext context, FailoverRegistry registry) {
+        super(transport, context, LOG);
+        this.settings = context.settings();
+        this.handshake = new OpenWireHandshake(this, context, registry);
+        this.input = new OpenWireInput(this);
+    }
+
+    ProtocolSettings settings() {
+        return settings;
+    }
+
+    OpenWireHandshake handshake() {
+        return handshake;
+    }
+
+    void onOpened() {
+        dispatcher = new OpenWireDispatcher(this);
+    }
+
+    /** Must not be called before login. */
+    OpenWireDispatcher dispatcher() {
+        return Objects.requireNonNull(dispatcher);
+    }
+
+    long firstDeliveryId() {
+        return firstDeliveryId;
+    }
+
+    long newDeliveryId() {
+        return nextDeliveryId++;
+    }
+
+    boolean hasIssued(long deliveryId) {
+        return deliveryId >= firstDeliveryId && deliveryId < nextDeliveryId;
+    }
+
+    @Override
+    protected int decode(ByteBuf in) {
+        int commands = 0;
+        try {
+            while (canRead() && input.read(in)) {
+                commands++;
+            }
+        } catch (OpenWireFormatException e) {
+            fail(String.valueOf(e.getMessage()));
+        }
+        return commands;
+    }
+
+    void onRequest(Request request) {
+        int type = request.command() instanceof Other other ? other.type() : 0;
+        if (type == OpenWireType.KEEP_ALIVE_INFO) {
+            if (request.responseRequired()) {
+                sendHeartbeat();
+            }
+        } else if (running()) {
+            dispatcher().submit(request);
+        } else if (type == OpenWireType.SHUTDOWN_INFO) {
+            close();
+        } else if (phase() == Phase.HANDSHAKE) {
+            handshake.process(request);
+        } else if (request.responseRequired()) {
+            respond(request, OpenWireError.illegalState("the connection is closed"));
+        }
+    }
+
+    void send(OpenWireFrames.Frame frame) {
+        if (phase() != Phase.CLOSED) {
+            frame.writeTo(out());
+        }
+    }
+
+    /** Completes a command. The error of a one-way command goes to the client's exception listener. */
+    void respond(Request request, @Nullable OpenWireError error) {
+        if (request.responseRequired()) {
+            respond(request.id(), error);
+        } else if (error != null) {
+            notifyListener(error);
+        }
+    }
+
+    private void respond(int id, @Nullable OpenWireError error) {
+        send(error == null
+                ? OpenWireFrames.response(id)
+                : OpenWireFrames.exceptionResponse(id, error.className(), error.text()));
+    }
+
+    /** Returns a completion that responds to the request without retaining it, or null for a one-way command. */
+    @Nullable
+    Completion completionOf(Request request) {
+        if (!request.responseRequired()) {
+            return null;
+        }
+        int id = request.id();
+        return new Completion(loop()) {
+            @Override
+            protected void complete(@Nullable BrokerError error) {
+                respond(id, error == null ? null : OpenWireError.of(error));
+            }
+        };
+    }
+
+    void notifyListener(OpenWireError error) {
+        send(OpenWireFrames.connectionError(error.className(), error.text()));
+    }
+
+    /** Logs an error and closes the connection with it. */
+    void fail(String text) {
+        if (phase() != Phase.CLOSED) {
+            log().log(LogEvent.CONNECTION_ERROR, "Connection error in state {}: {}", stateName(), text);
+            notifyListener(OpenWireError.general(text));
+            close();
+        }
+    }
+
+    void onCloseCommand(Request request) {
+        if (closeRequest == null) {
+            closeRequest = request;
+            onPeerClose();
+        }
+    }
+
+    @Override
+    protected void closeForced(String reason) {
+        if (!handshake.isFaultTolerant()) { // otherwise the application must not notice
+            notifyListener(OpenWireError.general(reason));
+        }
+        close();
+    }
+
+    @Override
+    protected void onSessionClosed() {
+        handshake.release();
+        if (phase() == Phase.CLOSING_BY_PEER) {
+            sendCloseResponse();
+            awaitCloseResponse(); // the client's close fails unless it can still send ShutdownInfo
+        }
+    }
+
+    @Override
+    protected void sendCloseResponse() {
+        respond(Objects.requireNonNull(closeRequest), null);
+    }
+
+    @Override
+    protected void sendHeartbeat() {
+        send(OpenWireFrames.keepAlive());
+    }
+
+    @Override
+    protected List<OpenWireSession> channels() {
+        return dispatcher == null ? List.of() : dispatcher.sessions();
+    }
+
+    @Override
+    protected boolean hasIncompleteCommands() {
+        return dispatcher().hasIncompleteCommands();
+    }
+
+    @Override
+    protected void resumeChannels() {
+        if (dispatcher != null) {
+            dispatcher.resume();
+        }
+    }
+
+    @Override
+    protected void onChannelsStopped() {
+        input.release();
+        dispatcher().release();
+    }
+}

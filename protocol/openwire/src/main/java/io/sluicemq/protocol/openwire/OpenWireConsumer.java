@@ -1,0 +1,350 @@
+package io.sluicemq.protocol.openwire;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.consumer.UnackedDeliveries;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AckType;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Acknowledge;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddConsumer;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Id;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.MessageRef;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
+import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
+import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
+import io.sluicemq.protocol.openwire.codec.OpenWireWriter;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A JMS consumer or browser, and its unacknowledged deliveries. After a rollback the client redelivers messages itself,
+ * so they stay here until it acknowledges them or closes the consumer.
+ */
+@LoopOwned
+final class OpenWireConsumer {
+    /** The last delivered ID if it is unknown which messages the application has seen. */
+    static final long ALL_DELIVERED = -2;
+
+    private static final long NONE_DELIVERED = -1;
+
+    private static final class Sent {
+        final Delivery delivery;
+        final long fingerprint;
+
+        /** Whether the client has passed the message to the application. */
+        boolean consumed;
+
+        Sent(Delivery delivery, long fingerprint) {
+            this.delivery = delivery;
+            this.fingerprint = fingerprint;
+        }
+    }
+
+    private final OpenWireConnection connection;
+    private final Id id;
+    private final byte[] encodedId;
+    private final boolean browser;
+    private final Set<ConsumerSource> sources = new LinkedHashSet<>(2);
+    private final UnackedDeliveries<Sent, ConsumerSource> unacked = new UnackedDeliveries<>();
+    private Runnable onClose = () -> {};
+    private int prefetch;
+
+    /** All deliveries up to this ID have been consumed. */
+    private long consumedId;
+
+    private boolean started;
+    private boolean updateDue;
+    private boolean browsed;
+    private boolean pulling;
+    private long pulls;
+    private boolean pullDraining;
+    private boolean pullExpired;
+    private Loop.@Nullable Timer pullTimer;
+    private boolean closed;
+    private String lossReason = "an acknowledged message is no longer assigned to the consumer";
+
+    OpenWireConsumer(OpenWireConnection connection, AddConsumer command) {
+        this.connection = connection;
+        this.id = command.id();
+        this.encodedId = new OpenWireWriter().consumerId(connection.handshake().connectionId(), id).toBytes();
+        this.browser = command.browser();
+        this.prefetch = Math.max(0, command.prefetch());
+    }
+
+    String name() {
+        return id.toString();
+    }
+
+    byte[] encodedId() {
+        return encodedId;
+    }
+
+    int unackedCount() {
+        return unacked.size();
+    }
+
+    List<ConsumerSource> sources() {
+        return List.copyOf(sources);
+    }
+
+    /** Returns false if the consumer is closed. */
+    boolean add(ConsumerSource source) {
+        scheduleUpdate();
+        return !closed && sources.add(source);
+    }
+
+    void remove(ConsumerSource source) {
+        sources.remove(source);
+        scheduleUpdate();
+    }
+
+    void onClose(Runnable action) {
+        onClose = action;
+    }
+
+    // ---- credit
+
+    /** Lets deliveries follow the response to the ConsumerInfo. */
+    void start() {
+        started = true;
+        scheduleUpdate();
+    }
+
+    void setPrefetch(int messages) {
+        prefetch = Math.max(0, messages);
+        scheduleUpdate();
+    }
+
+    boolean acceptsDelivery() {
+        return !closed && !browsed && (prefetch > 0 || pulling);
+    }
+
+    /** Updates the credit once for all the acknowledgements of an iteration, and never while a queue is dispatching. */
+    void scheduleUpdate() {
+        if (!updateDue && started) {
+            updateDue = true;
+            connection.loop().execute(this::update);
+        }
+    }
+
+    private void update() {
+        updateDue = false;
+        if (closed || browsed) {
+            return;
+        }
+        boolean atEnd = browser && prefetch > 0;
+        for (ConsumerSource source : sources()) {
+            if (prefetch == 0) {
+                source.setPulling(pulling);
+            } else {
+                source.fillWindow(prefetch);
+                atEnd &= browser && source.browse();
+            }
+        }
+        if (atEnd) {
+            sendEmpty();
+        } else if (pullExpired && !pullDraining) {
+            drainPull();
+        }
+    }
+
+    private void sendEmpty() {
+        browsed = browser;
+        connection.send(OpenWireFrames.emptyDispatch(encodedId));
+    }
+
+    /** Requests one message. A pull that finds none before its timeout gets an empty dispatch. */
+    void pull(long timeoutMillis) {
+        // A waiting browser repeats its pull, which must not restart the search.
+        if (closed || prefetch > 0 || (browser && pulling)) {
+            return;
+        }
+        endPull();
+        pulling = true;
+        pullExpired = timeoutMillis < 0;
+        if (timeoutMillis > 0) {
+            pullTimer = connection.loop().schedule(TimeUnit.MILLISECONDS.toNanos(timeoutMillis), () -> {
+                pullExpired = true;
+                scheduleUpdate();
+            });
+        }
+    }
+
+    private void drainPull() {
+        long pull = pulls;
+        pullDraining = true;
+        CommandSteps drains = new CommandSteps(_ -> {
+            pullDraining = false;
+            if (pull == pulls) {
+                endPull();
+                sendEmpty();
+            }
+            scheduleUpdate();
+        });
+        sources().forEach(source -> source.drain(drains.add()));
+        drains.finish();
+    }
+
+    private void endPull() {
+        pulls++;
+        pulling = false;
+        pullExpired = false;
+        if (pullTimer != null) {
+            pullTimer.cancel();
+            pullTimer = null;
+        }
+        scheduleUpdate();
+    }
+
+    void onSent(long deliveryId, Delivery delivery, OpenWireHeader header, ConsumerSource source) {
+        if (!delivery.settled()) {
+            long fingerprint = connection.handshake().isFaultTolerant() ? header.fingerprint() : 0;
+            delivery.releaseMessage();
+            unacked.add(deliveryId, new Sent(delivery, fingerprint), source);
+        }
+        if (pulling) {
+            endPull();
+        }
+    }
+
+    // ---- acknowledgements
+
+    void acknowledge(Acknowledge ack, @Nullable Completion completion) {
+        scheduleUpdate();
+        if (browser) {
+            sources.forEach(source -> source.onConsumed(Math.max(0, ack.count())));
+            return;
+        }
+        long last = deliveryId(ack.last());
+        if (ack.type() == AckType.DELIVERED || ack.type() == AckType.REDELIVERED) {
+            if (last > consumedId) {
+                unacked.forEach(consumedId + 1, last, (_, sent, source) -> markConsumed(sent, source));
+                consumedId = last;
+            }
+            return;
+        }
+        boolean single = ack.type() == AckType.INDIVIDUAL || ack.count() <= 1;
+        long first = single ? last : ack.first() == null ? 0 : deliveryId(ack.first());
+        long from = Math.min(first, last);
+        long to = Math.max(first, last);
+        boolean valid = from >= 0 && (single || isCurrent(ack) || count(from, to) == ack.count());
+        Outcome outcome = switch (ack.type()) {
+            case POISON -> Outcome.REJECTED;
+            case EXPIRED -> Outcome.RELEASED_ELSEWHERE; // the queue expires it by its own clock
+            default -> Outcome.ACCEPTED;
+        };
+        if (outcome == Outcome.ACCEPTED && ack.transaction() instanceof TransactionKey key) {
+            if (valid && !closed && count(from, to) >= Math.max(1, ack.count())) {
+                enlist(key, from, to);
+            } else {
+                connection.dispatcher().transactions().fail(key, lossReason);
+            }
+        } else if (valid) {
+            settle(from, to, outcome, completion);
+        }
+    }
+
+    /** A range from before a failover can have a different order now, and so include other messages. */
+    private boolean isCurrent(Acknowledge ack) {
+        MessageRef oldest = ack.first() == null ? ack.last() : ack.first();
+        return oldest != null && connection.hasIssued(oldest.deliveryId());
+    }
+
+    /** Returns -1 for a message that was dispatched on an earlier connection and not on this one. */
+    private long deliveryId(@Nullable MessageRef message) {
+        if (message != null && connection.hasIssued(message.deliveryId())) {
+            return message.deliveryId();
+        }
+        long[] found = {-1};
+        if (message != null && connection.handshake().isFaultTolerant()) {
+            unacked.forEach(0, Long.MAX_VALUE, (deliveryId, sent, _) -> {
+                if (sent.fingerprint == message.fingerprint() && found[0] < 0) {
+                    found[0] = deliveryId;
+                }
+            });
+        }
+        return found[0];
+    }
+
+    private int count(long from, long to) {
+        int[] count = {0};
+        unacked.forEach(from, to, (_, _, _) -> count[0]++);
+        return count[0];
+    }
+
+    private static void markConsumed(Sent sent, ConsumerSource source) {
+        if (!sent.consumed) {
+            sent.consumed = true;
+            source.onConsumed(1);
+        }
+    }
+
+    private void settle(long from, long to, Outcome outcome, @Nullable Completion completion) {
+        unacked.removeRange(from, to, (_, sent, source) -> {
+            markConsumed(sent, source);
+            if (completion != null) {
+                completion.addPending();
+            }
+            sent.delivery.settle(outcome, completion);
+        });
+    }
+
+    private void enlist(TransactionKey key, long from, long to) {
+        UnackedDeliveries<Sent, ConsumerSource> taken = new UnackedDeliveries<>();
+        List<Delivery> deliveries = new ArrayList<>();
+        unacked.removeRange(from, to, (deliveryId, sent, source) -> {
+            markConsumed(sent, source);
+            taken.add(deliveryId, sent, source);
+            deliveries.add(sent.delivery);
+        });
+        connection.dispatcher().transactions().acknowledge(key, deliveries, () -> {
+            if (closed) {
+                taken.removeUpTo(Long.MAX_VALUE, (_, sent, _) -> connection.settleLater(sent.delivery, Outcome.REQUEUED));
+            } else {
+                unacked.restore(taken);
+            }
+        });
+    }
+
+    // ---- closing
+
+    /** Closes the consumer on both sides. The error reaches the exception listener and fails a pending commit. */
+    void disconnect(OpenWireError error) {
+        if (!closed) {
+            lossReason = error.text();
+            connection.notifyListener(error);
+            connection.send(OpenWireFrames.closeConsumer(encodedId));
+            close(ALL_DELIVERED, () -> {});
+        }
+    }
+
+    /** Requeues the deliveries. Those after {@code lastDeliveredId} were only prefetched, and are not redeliveries. */
+    void close(long lastDeliveredId, Runnable done) {
+        if (closed) {
+            done.run();
+            return;
+        }
+        closed = true;
+        endPull();
+        onClose.run();
+        boolean known = lastDeliveredId == NONE_DELIVERED || connection.hasIssued(lastDeliveredId);
+        connection.beginCleanup();
+        CommandSteps steps = new CommandSteps(_ -> connection.loop().execute(() -> {
+            unacked.removeUpTo(Long.MAX_VALUE, (deliveryId, sent, _) -> {
+                boolean seen = !known || sent.consumed || deliveryId <= lastDeliveredId;
+                sent.delivery.settle(seen ? Outcome.REQUEUED : Outcome.RELEASED);
+            });
+            done.run();
+            connection.endCleanup();
+        }));
+        sources().forEach(source -> source.close(steps.add()));
+        sources.clear();
+        steps.finish();
+    }
+}

@@ -1,0 +1,139 @@
+package io.sluicemq.protocol.openwire;
+
+import io.sluicemq.api.AddressOperations;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.SubscriptionInfo;
+import io.sluicemq.api.TopologyOperations;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.address.AddressResolver;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.protocol.common.address.SubscriptionIdentity;
+import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+
+/** Maps a connection's destinations to the broker's, and owns its temporary destinations. */
+@LoopOwned
+final class OpenWireDestinations {
+    private final OpenWireConnection connection;
+    private final BrokerSession session;
+    private final AddressOperations addresses;
+    private final AddressResolver resolver;
+    private final Set<String> owned = new HashSet<>();
+
+    OpenWireDestinations(OpenWireConnection connection) {
+        this.connection = connection;
+        this.session = connection.session();
+        this.addresses = session.addresses();
+        this.resolver = new AddressResolver(session, connection.settings().autoCreateQueues());
+    }
+
+    AddressResolver resolver() {
+        return resolver;
+    }
+
+    static String temporaryPrefix(boolean topic) {
+        return topic ? TopologyOperations.TEMPORARY_TOPIC_PREFIX : TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX;
+    }
+
+    /** Gives a temporary destination the form of a generated name, which permissions and links recognize. */
+    JmsDestination toBroker(JmsDestination destination) {
+        boolean topic = destination.topic();
+        String name = destination.name();
+        return !destination.temporary() || name.startsWith(temporaryPrefix(topic))
+                ? destination
+                : new JmsDestination(
+                        topic ? addresses.temporaryTopicName(name) : addresses.temporaryQueueName(name), topic, true);
+    }
+
+    /** The inverse of {@link #toBroker} for a temporary destination. Those of other nodes keep their names. */
+    JmsDestination toClient(JmsDestination destination) {
+        String name = destination.name();
+        String prefix = temporaryPrefix(destination.topic());
+        int end = name.length() - addresses.nodeSuffix().length();
+        // The name that a client chooses has a colon before its sequence number; a generated name has none.
+        return name.startsWith(prefix) && name.endsWith(addresses.nodeSuffix()) && name.contains(":")
+                ? new JmsDestination(name.substring(prefix.length(), end), destination.topic(), true)
+                : destination;
+    }
+
+    /** Returns whether a client can send to a temporary destination, given in the broker's form. */
+    boolean exists(JmsDestination destination) {
+        String name = destination.name();
+        return (destination.topic() ? resolver.exchangeExists(name) : addresses.queueExists(name))
+                || addresses.isRemote(name);
+    }
+
+    boolean checkOwner(JmsDestination destination, CommandSteps steps) {
+        boolean allowed = !destination.temporary() || owned.contains(toBroker(destination).name());
+        if (!allowed) {
+            steps.fail(OpenWireError.invalidDestination(
+                    "temporary destination '" + destination.name() + "' does not belong to this connection"));
+        }
+        return allowed;
+    }
+
+    static List<JmsDestination> parts(JmsDestination destination, CommandSteps steps) {
+        List<JmsDestination> parts = DestinationSyntax.parts(destination);
+        if (parts.isEmpty() || !parts.stream().allMatch(part -> PublishDestination.fits(part.name()))) {
+            steps.fail(OpenWireError.invalidDestination("a destination must have 1 to " + DestinationSyntax.MAX_PARTS
+                    + " names of at most " + PublishDestination.MAX_KEY_BYTES + " bytes"));
+            return List.of();
+        }
+        return parts;
+    }
+
+    /** Authorizes, and if necessary creates, each part of a producer's destination. */
+    void resolve(JmsDestination destination, CommandSteps steps, Consumer<PublishDestination> found) {
+        for (JmsDestination part : parts(destination, steps)) {
+            if (DestinationSyntax.isWildcard(part.name())) {
+                steps.fail(OpenWireError.unsupported("sending to a wildcard destination"));
+            } else {
+                resolver.resolve(toBroker(part), steps.then(found));
+            }
+        }
+    }
+
+    void create(JmsDestination destination, CommandSteps steps) {
+        if (!destination.temporary()) {
+            resolve(destination, steps, _ -> {});
+        } else if (!OpenWireHeader.isReadable(destination.name())
+                || destination.name().startsWith(temporaryPrefix(destination.topic()))) {
+            steps.fail(OpenWireError.invalidDestination("invalid name for a temporary destination"));
+        } else if (!owned.contains(toBroker(destination).name())) {
+            resolver.createTemporary(destination.topic() ? destination : toBroker(destination), steps.then(owned::add));
+        }
+    }
+
+    void delete(JmsDestination destination, CommandSteps steps) {
+        JmsDestination target = toBroker(destination);
+        if (target.temporary()) {
+            if (exists(target) && checkOwner(destination, steps)) {
+                addresses.deleteTemporary(target.name(), steps.request());
+            }
+            owned.remove(target.name());
+        } else if (target.topic()) {
+            steps.fail(OpenWireError.unsupported("destroying a topic"));
+        } else {
+            session.deleteQueue(target.name(), true, false, steps.then(_ -> {}));
+        }
+    }
+
+    SubscriptionIdentity subscription(String name) {
+        return new SubscriptionIdentity(connection.handshake().clientId(), name, true);
+    }
+
+    void unsubscribe(String name, CommandSteps steps) {
+        String queue = subscription(name).queueName();
+        session.describeQueue(queue, steps.then(spec -> {
+            if (SubscriptionInfo.of(spec.arguments()).topic() == null) {
+                steps.fail(OpenWireError.invalidDestination("no durable subscription '" + name + "'"));
+            } else {
+                session.deleteQueue(queue, true, false, steps.then(_ -> {}));
+            }
+        }));
+    }
+}

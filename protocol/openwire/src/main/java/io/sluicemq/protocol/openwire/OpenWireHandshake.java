@@ -1,0 +1,153 @@
+package io.sluicemq.protocol.openwire;
+
+import io.sluicemq.api.Broker;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Permission;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.VirtualHostPermissions;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.ProtocolContext;
+import io.sluicemq.protocol.common.ProtocolSettings;
+import io.sluicemq.protocol.common.connection.LoginSequence;
+import io.sluicemq.protocol.common.connection.ReadPauseTracker;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Connect;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Negotiate;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Request;
+import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
+import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Negotiates the wire format, authenticates the client and opens its virtual host. */
+@LoopOwned
+final class OpenWireHandshake {
+    /** The structures that clients use have not changed since this version. */
+    private static final int MIN_VERSION = 10;
+
+    private static final int MAX_ID_CHARACTERS = 255;
+    private static final long MAX_INACTIVITY_MILLIS = TimeUnit.DAYS.toMillis(1);
+    private static final long MIN_HEARTBEAT_MILLIS = 100;
+
+    private final OpenWireConnection connection;
+    private final ProtocolSettings settings;
+    private final FailoverRegistry registry;
+    private final LoginSequence login;
+    private final String brokerId;
+    private boolean negotiated;
+    private String virtualHost = "/";
+    private String product = "";
+    private String connectionId = "";
+    private String clientId = "";
+    private FailoverRegistry.@Nullable Key claim;
+
+    OpenWireHandshake(OpenWireConnection connection, ProtocolContext context, FailoverRegistry registry) {
+        this.connection = connection;
+        this.settings = context.settings();
+        this.brokerId = context.broker().brokerId();
+        this.registry = registry;
+        this.login = new LoginSequence(connection, context.broker(), context.authenticator());
+    }
+
+    String connectionId() {
+        return connectionId;
+    }
+
+    String clientId() {
+        return clientId;
+    }
+
+    /** Returns whether the client uses {@code failover:}, and so repeats its commands after it reconnects. */
+    boolean isFaultTolerant() {
+        return claim != null;
+    }
+
+    boolean isGranted(Permission permission, String name) {
+        VirtualHostPermissions granted = login.user().access().get().permissionsIn(virtualHost);
+        return granted != null && granted.allows(permission, name);
+    }
+
+    void process(Request request) {
+        switch (request.command()) {
+            case Negotiate offer when !negotiated -> negotiate(offer);
+            case Connect connect when negotiated -> authenticate(request, connect);
+            default -> throw new OpenWireFormatException("unexpected command before login");
+        }
+    }
+
+    private void negotiate(Negotiate offer) {
+        negotiated = true;
+        Map<String, @Nullable Object> options = connection.report().setClientProperties(offer.options());
+        long inactivityMillis = options.get("MaxInactivityDuration") instanceof Long millis
+                ? Math.clamp(millis.longValue(), 0L, MAX_INACTIVITY_MILLIS)
+                : 0;
+        connection.send(OpenWireFrames.wireFormat(settings.version(), inactivityMillis));
+        if (offer.version() < MIN_VERSION) {
+            throw new OpenWireFormatException(
+                    "OpenWire version " + offer.version() + " is not supported; the minimum is " + MIN_VERSION);
+        }
+        product = options.get("ProviderName") instanceof String name ? name : "";
+        if (options.get("Host") instanceof String host && settings.virtualHosts().contains(host)) {
+            virtualHost = host;
+        }
+        connection.report().setTuning(0, 0, (int) TimeUnit.MILLISECONDS.toSeconds(inactivityMillis));
+        if (inactivityMillis > 0) {
+            connection.idle().start(2 * inactivityMillis, Math.max(MIN_HEARTBEAT_MILLIS, inactivityMillis / 3));
+        }
+    }
+
+    private void authenticate(Request request, Connect connect) {
+        connectionId = connect.connectionId();
+        clientId = connect.clientId().isEmpty() ? connectionId : connect.clientId();
+        if (Math.max(connectionId.length(), clientId.length()) > MAX_ID_CHARACTERS) {
+            throw new OpenWireFormatException("a client or connection ID exceeds " + MAX_ID_CHARACTERS + " characters");
+        }
+        Consumer<UserPrincipal> authenticated = user -> {
+            if (connect.faultTolerant() && claim == null) {
+                claim = new FailoverRegistry.Key(virtualHost, user.name(), connectionId);
+                FailoverRegistry.Key key = claim;
+                connection.pauses().add(ReadPauseTracker.Reason.HANDSHAKE);
+                registry.claim(key, connection, () -> open(request));
+            } else {
+                open(request);
+            }
+        };
+        login.withPassword(
+                connect.user(), connect.password(), Callback.of(authenticated, error -> refuse(request, error)));
+    }
+
+    private void open(Request request) {
+        if (connection.isClosing()) {
+            return;
+        }
+        String name = connection.transport().name();
+        login.connect(
+                new Broker.SessionSpec(
+                        virtualHost, login.user(), name, OpenWireProvider.NAME, product, clientId, true, connection),
+                session -> {
+                    if (connection.open(session)) {
+                        connection.onOpened();
+                        // XAResource.isSameRM compares this ID, and each virtual host has its own branches.
+                        connection.send(OpenWireFrames.brokerInfo(brokerId + ":" + virtualHost));
+                        connection.respond(request, null);
+                    }
+                },
+                error -> refuse(request, error));
+    }
+
+    /** The application may try another client ID on the same connection. */
+    private void refuse(Request request, BrokerError error) {
+        connection.respond(request, OpenWireError.of(error));
+        if (!(error instanceof BrokerError.IdentityInUse)) {
+            connection.awaitCloseResponse();
+        }
+    }
+
+    void release() {
+        if (claim != null) {
+            registry.release(claim, connection);
+        }
+    }
+}

@@ -1,0 +1,143 @@
+package io.sluicemq.protocol.openwire;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.connection.ReadPauseTracker;
+import io.sluicemq.protocol.common.producer.BodyAssembler;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Request;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Send;
+import io.sluicemq.protocol.openwire.codec.OpenWireDecoder;
+import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
+import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
+import io.sluicemq.protocol.openwire.codec.OpenWireReader;
+import io.sluicemq.protocol.openwire.codec.OpenWireType;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Splits the input into commands. A message is always one frame, so the content of a large one is moved out of the
+ * input buffer as it arrives, or discarded if it exceeds the size limit.
+ */
+@LoopOwned
+final class OpenWireInput implements BodyAssembler.Listener {
+    /** Leaves space for a token as the password. */
+    private static final int MAX_HANDSHAKE_BYTES = 16 * 1024;
+
+    private static final byte[] EMPTY = {};
+
+    private final OpenWireConnection connection;
+    private final BodyAssembler body;
+
+    // The large message that is arriving.
+    private byte @Nullable [] head;
+    private int contentBytes;
+    private int missingBytes;
+    private int tailBytes;
+    private @Nullable String refusal;
+
+    OpenWireInput(OpenWireConnection connection) {
+        this.connection = connection;
+        this.body = new BodyAssembler(connection, this);
+    }
+
+    /** Consumes a frame or a part of one, and returns false if it needs more input. */
+    boolean read(ByteBuf in) {
+        if (head != null) {
+            return continueLarge(in, head);
+        }
+        if (in.readableBytes() <= Integer.BYTES) {
+            return false;
+        }
+        int start = in.readerIndex() + Integer.BYTES;
+        int length = in.getInt(in.readerIndex());
+        boolean message = connection.running() && OpenWireType.isMessage(in.getByte(start));
+        int limit = connection.running() ? OpenWireHeader.MAX_BYTES : MAX_HANDSHAKE_BYTES;
+        if (length <= 0 || (length > limit && !message)) {
+            throw new OpenWireFormatException("frame size " + length + " is not between 1 and " + limit);
+        }
+        if (in.writerIndex() - start < Math.min(length, limit)) {
+            return false;
+        }
+        byte[] frame = new byte[Math.min(length, limit)];
+        in.readerIndex(start).readBytes(frame);
+        if (message) {
+            readMessage(in, frame, length);
+        } else {
+            connection.onRequest(OpenWireDecoder.decode(frame, connection.handshake().isFaultTolerant()));
+        }
+        return true;
+    }
+
+    private void readMessage(ByteBuf in, byte[] frame, int length) {
+        OpenWireHeader located = new OpenWireHeader(frame);
+        int headBytes = located.contentAt();
+        OpenWireReader content = new OpenWireReader(frame, headBytes);
+        contentBytes = located.hasContent() ? content.int32() : 0;
+        int from = content.position();
+        tailBytes = length - from - contentBytes;
+        if (contentBytes < 0 || tailBytes < 0 || tailBytes > OpenWireHeader.MAX_BYTES - headBytes) {
+            throw new OpenWireFormatException(
+                    "a message is truncated, or its headers exceed " + OpenWireHeader.MAX_BYTES + " bytes");
+        }
+        long limit = connection.inbound().exceededSizeLimit(contentBytes);
+        refusal = limit < 0 ? null : "message size " + contentBytes + " is larger than configured max size " + limit;
+        if (length == frame.length) {
+            byte[] header = Arrays.copyOf(frame, headBytes + tailBytes);
+            System.arraycopy(frame, length - tailBytes, header, headBytes, tailBytes);
+            submit(header, Arrays.copyOfRange(frame, from, from + contentBytes));
+            return;
+        }
+        in.readerIndex(in.readerIndex() - frame.length + from);
+        head = Arrays.copyOf(frame, headBytes);
+        connection.inbound().addPartialBytes(headBytes);
+        missingBytes = contentBytes;
+        if (refusal == null) {
+            body.begin(contentBytes);
+        }
+    }
+
+    private boolean continueLarge(ByteBuf in, byte[] start) {
+        int part = Math.min(missingBytes, in.readableBytes());
+        if (refusal == null && connection.running() && !body.append(in, in.readerIndex(), part)) {
+            return false;
+        }
+        in.skipBytes(part);
+        missingBytes -= part;
+        if (missingBytes > 0 || in.readableBytes() < tailBytes) {
+            return false;
+        }
+        byte[] header = Arrays.copyOf(start, start.length + tailBytes);
+        in.readBytes(header, start.length, tailBytes);
+        head = null;
+        connection.inbound().addPartialBytes(-start.length);
+        submit(header, refusal == null && connection.running() ? body.take() : EMPTY);
+        body.release();
+        return true;
+    }
+
+    private void submit(byte[] bytes, byte[] content) {
+        OpenWireHeader header = new OpenWireHeader(bytes);
+        Send send = new Send(header, content, (long) contentBytes + header.propertiesBytes(), refusal);
+        connection.onRequest(
+                new Request(header.commandId(), header.responseRequired(), bytes.length + content.length, send));
+    }
+
+    void release() {
+        body.release();
+    }
+
+    @Override
+    public void onWaiting() {
+        connection.pauses().add(ReadPauseTracker.Reason.LARGE_MESSAGE);
+    }
+
+    @Override
+    public void onWaitEnded() {
+        connection.pauses().remove(ReadPauseTracker.Reason.LARGE_MESSAGE);
+    }
+
+    @Override
+    public void onFailed(String reason) {
+        connection.fail(reason);
+    }
+}

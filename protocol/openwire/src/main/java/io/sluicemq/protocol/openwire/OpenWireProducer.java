@@ -1,0 +1,322 @@
+package io.sluicemq.protocol.openwire;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.DuplicateId;
+import io.sluicemq.api.Message;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.ClientError;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.protocol.common.connection.ParkedPublishLimiter;
+import io.sluicemq.protocol.common.connection.ParkingProducer;
+import io.sluicemq.protocol.common.connection.ReadPauseTracker;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Id;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Request;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Send;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
+import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
+import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
+import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
+import io.sluicemq.protocol.openwire.codec.OpenWireWriter;
+import io.sluicemq.protocol.openwire.message.OpenWireMessageFormat;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A JMS producer. While its address is full, the broker withholds the response to a synchronous send and the
+ * ProducerAck of a producer with a window. Other sends are parked, within the limits of {@link ParkedPublishLimiter}.
+ */
+@LoopOwned
+final class OpenWireProducer extends ParkingProducer {
+    /** The client charges its window this much for each message, in addition to content and properties. */
+    private static final int MESSAGE_WINDOW_BYTES = 1024;
+
+    /** Longer composite names are resolved for each message, to bound the memory of an idle producer. */
+    private static final int MAX_CACHED_NAME_BYTES = 260;
+
+    private static final String DELAY = "AMQ_SCHEDULED_DELAY";
+    private static final List<String> REPETITIONS = List.of("AMQ_SCHEDULED_REPEAT", "AMQ_SCHEDULED_CRON");
+
+    private final OpenWireConnection connection;
+    private final OpenWireDispatcher dispatcher;
+    private final Id id;
+    private final String globalId;
+    private final byte @Nullable [] windowId;
+
+    // The latest destination, and what it resolved to.
+    private byte[] destination = {};
+    private List<PublishDestination> route = List.of();
+
+    private long owedBytes;
+    private boolean ackDue;
+    private boolean transacted;
+    private boolean pausesReading;
+    private boolean removed;
+
+    /** Rejects all sends until the parked ones are admitted. */
+    private @Nullable OpenWireError overflow;
+
+    OpenWireProducer(OpenWireConnection connection, Id id, int windowBytes) {
+        super(connection, FlowSupport.CREDIT);
+        String connectionId = connection.handshake().connectionId();
+        this.connection = connection;
+        this.dispatcher = connection.dispatcher();
+        this.id = id;
+        this.globalId = connectionId + ":" + id;
+        this.windowId = windowBytes > 0 ? new OpenWireWriter().producerId(connectionId, id).toBytes() : null;
+    }
+
+    static String keyOf(PublishDestination target) {
+        return Objects.requireNonNullElse(target.routingKey(), "");
+    }
+
+    boolean isTransacted() {
+        return transacted;
+    }
+
+    void onSend(Request request, Send send) {
+        OpenWireHeader header = send.header();
+        JmsDestination changed;
+        long delayMillis;
+        try {
+            header.validate();
+            delayMillis = delayMillis(header);
+            changed = header.hasDestination(destination) && isRouteCurrent() ? null : header.destination();
+        } catch (OpenWireFormatException e) {
+            refuse(request, send, OpenWireError.general(String.valueOf(e.getMessage())));
+            return;
+        }
+        if (send.refusal() instanceof String reason) {
+            refuse(request, send, OpenWireError.limit(reason));
+        } else if (changed == null) {
+            admit(request, send, route, delayMillis);
+        } else {
+            resolve(request, send, changed, delayMillis);
+        }
+    }
+
+    private static long delayMillis(OpenWireHeader header) {
+        if (header.propertiesBytes() == 0) {
+            return 0;
+        }
+        for (String name : REPETITIONS) {
+            if (header.property(name) instanceof Object value && !value.toString().matches("0?")) {
+                throw new OpenWireFormatException(name + " is not supported");
+            }
+        }
+        try {
+            return header.property(DELAY) instanceof Object value ? Long.parseLong(value.toString()) : 0;
+        } catch (NumberFormatException e) {
+            throw new OpenWireFormatException(DELAY + " must be a number of milliseconds");
+        }
+    }
+
+    /** A queue that was deleted is created again, or fails the send. */
+    private boolean isRouteCurrent() {
+        for (int i = 0; i < route.size(); i++) {
+            PublishDestination target = route.get(i);
+            if (target.exchange().isEmpty() && !connection.session().addresses().queueExists(keyOf(target))) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private void resolve(Request request, Send send, JmsDestination changed, long delayMillis) {
+        List<PublishDestination> targets = new ArrayList<>(1);
+        connection.inbound().addPartialBytes(request.sizeBytes());
+        CommandSteps steps = dispatcher.await(error -> {
+            connection.inbound().addPartialBytes(-request.sizeBytes());
+            if (error != null) {
+                refuse(request, send, error);
+            } else if (dispatcher.isOpen()) {
+                // Queues come first, and in an order that does not depend on which had to be created.
+                targets.sort(Comparator.comparing(PublishDestination::exchange).thenComparing(OpenWireProducer::keyOf));
+                byte[] encoded = new OpenWireWriter().destination(changed).toBytes();
+                if (encoded.length <= MAX_CACHED_NAME_BYTES) {
+                    destination = encoded;
+                    route = targets;
+                }
+                admit(request, send, targets, delayMillis);
+            }
+        });
+        dispatcher.destinations().resolve(changed, steps, targets::add);
+        steps.finish();
+    }
+
+    private void admit(Request request, Send send, List<PublishDestination> targets, long delayMillis) {
+        if (dispatcher.backlog().mustWait(targets)) {
+            Runnable later = () -> publishAll(request, send, targets, delayMillis);
+            dispatcher.backlog().park(send.header().transaction(), targets, request.sizeBytes(), later);
+        } else {
+            publishAll(request, send, targets, delayMillis);
+        }
+    }
+
+    /** The queues of a composite destination share one message, so they are admitted together. */
+    private void publishAll(Request request, Send send, List<PublishDestination> targets, long delayMillis) {
+        OpenWireHeader header = send.header();
+        TransactionKey transaction = header.transaction();
+        transacted = transaction != null;
+        if (overflow != null) {
+            refuse(request, send, overflow);
+            return;
+        }
+        if (header.replyTo() instanceof JmsDestination replyTo && replyTo.temporary()) {
+            header = header.withReplyTo(dispatcher.destinations().toBroker(replyTo));
+        }
+        Completion completion = connection.completionOf(request);
+        int next = 0;
+        while (next < targets.size()) {
+            List<String> otherQueues = next == 0 && targets.size() > 1 ? otherQueues(targets) : List.of();
+            Message message = toMessage(header, send.body(), targets.get(next), otherQueues, delayMillis);
+            if (connection.handshake().isFaultTolerant()) {
+                message.duplicateId(DuplicateId.sequence(next == 0 ? globalId : globalId + "/" + next, header.sequence()));
+            }
+            publishOne(message, transaction, completion);
+            next += 1 + otherQueues.size();
+        }
+        if (completion != null) {
+            completion.seal();
+        }
+        returnWindow(request, send);
+    }
+
+    private static List<String> otherQueues(List<PublishDestination> targets) {
+        return targets.stream().filter(each -> each.exchange().isEmpty()).skip(1).map(OpenWireProducer::keyOf).toList();
+    }
+
+    private Message toMessage(
+            OpenWireHeader header, byte[] body, PublishDestination target, List<String> otherKeys, long delayMillis) {
+        long now = delayMillis > 0 || header.expiration() > 0 ? loop().currentTimeMillis() : 0;
+        Message message = new Message(
+                OpenWireMessageFormat.INSTANCE,
+                target.exchange(),
+                keyOf(target),
+                otherKeys,
+                header.bytes(),
+                body,
+                header.isPersistent(),
+                header.priority(),
+                header.ttlMillis(now),
+                connection.session());
+        return message.group(header.group())
+                .notBefore(delayMillis > 0 ? now + Math.min(delayMillis, Long.MAX_VALUE - now) : 0);
+    }
+
+    private void publishOne(Message message, @Nullable TransactionKey transaction, @Nullable Completion completion) {
+        int queues;
+        if (transaction == null) {
+            queues = publish(message, completion);
+        } else {
+            onPublished(message);
+            queues = dispatcher.transactions().publish(transaction, message);
+        }
+        if (queues >= 0) {
+            return;
+        }
+        BrokerError error = refusal(queues, message);
+        if (completion != null) {
+            completion.addPending();
+            completion.fail(loop(), error);
+        } else {
+            onRejected(error);
+        }
+        if (transaction != null) {
+            dispatcher.transactions().fail(transaction, ClientError.of(error).description());
+        }
+    }
+
+    private void refuse(Request request, Send send, OpenWireError error) {
+        connection.respond(request, error);
+        // The application has not seen the failure of a one-way send, so its commit must not succeed.
+        if (!request.responseRequired() && send.header().transaction() instanceof TransactionKey key) {
+            dispatcher.transactions().fail(key, error.text());
+        }
+        returnWindow(request, send);
+    }
+
+    // ---- flow control
+
+    /** One ProducerAck covers all the sends of an iteration. */
+    private void returnWindow(Request request, Send send) {
+        if (windowId == null || request.responseRequired()) {
+            return;
+        }
+        owedBytes += MESSAGE_WINDOW_BYTES + send.payloadBytes();
+        if (!ackDue) {
+            ackDue = true;
+            loop().execute(this::sendAck);
+        }
+    }
+
+    private void sendAck() {
+        ackDue = false;
+        if (windowId != null && owedBytes > 0 && (isFlowActive() || overflow != null) && !removed) {
+            int bytes = (int) Math.min(owedBytes, Integer.MAX_VALUE);
+            owedBytes -= bytes;
+            connection.send(OpenWireFrames.producerAck(windowId, bytes));
+        }
+    }
+
+    @Override
+    protected void onFlowChanged(boolean active) {
+        if (active) {
+            resumeReading();
+            sendAck();
+        } else if (windowId == null && parkedMessages() == 0 && isAloneOnConnection()) {
+            pausesReading = true; // the only way to slow this producer to the rate of its consumers
+            connection.pauses().add(ReadPauseTracker.Reason.THROTTLED);
+        }
+    }
+
+    private void resumeReading() {
+        if (pausesReading) {
+            pausesReading = false;
+            connection.pauses().remove(ReadPauseTracker.Reason.THROTTLED);
+        }
+    }
+
+    @Override
+    protected boolean isAloneOnConnection() {
+        return connection.channelCount() == 1
+                && dispatcher.sessions().stream().allMatch(OpenWireSession::hasOnlyOneProducer);
+    }
+
+    void remove() {
+        removed = true;
+        resumeReading();
+        release();
+    }
+
+    @Override
+    protected boolean isOpen() {
+        return !removed && (overflow == null || parkedMessages() == 0);
+    }
+
+    /** OpenWire cannot close a producer, so its sends fail instead. */
+    @Override
+    protected void close(BrokerError error) {
+        overflow = OpenWireError.of(error);
+        resumeReading();
+    }
+
+    @Override
+    protected void onParkedDrained() {
+        overflow = null;
+    }
+
+    @Override
+    public void onRejected(BrokerError error) {
+        connection.notifyListener(OpenWireError.of(error));
+    }
+
+    @Override
+    public String description() {
+        return "producer " + id;
+    }
+}

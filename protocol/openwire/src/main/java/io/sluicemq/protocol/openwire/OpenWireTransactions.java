@@ -1,0 +1,191 @@
+package io.sluicemq.protocol.openwire;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.XaId;
+import io.sluicemq.api.XaResult;
+import io.sluicemq.api.XaSession;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.ClientError;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.LocalKey;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Request;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Transact;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionStep;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.XaKey;
+import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** A connection's local transactions and XA branches. A commit that waits for capacity does not delay other commands. */
+@LoopOwned
+final class OpenWireTransactions {
+    private static final int TRANSACTION_BYTES = 1024;
+
+    private final OpenWireConnection connection;
+    private final Map<Long, Local> locals = new HashMap<>();
+    private @Nullable XaSession xa;
+
+    OpenWireTransactions(OpenWireConnection connection) {
+        this.connection = connection;
+    }
+
+    private XaSession xa() {
+        if (xa == null) {
+            xa = connection.session().openXa();
+        }
+        return xa;
+    }
+
+    /** Returns null for a transaction whose commit is going to fail. */
+    private @Nullable Local active(TransactionKey key) {
+        Local local = key instanceof LocalKey(long value) ? locals.get(value) : null;
+        return local == null || local.failure != null ? null : local;
+    }
+
+    /** Returns the same values as {@link BrokerSession#publish}. */
+    int publish(TransactionKey key, Message message) {
+        if (key instanceof XaKey(XaId xid)) {
+            return xa().publish(xid, message, null);
+        }
+        return active(key) instanceof Local local ? local.work.publish(message) : 0;
+    }
+
+    /** @param restore takes the deliveries back if the transaction does not commit */
+    void acknowledge(TransactionKey key, List<Delivery> deliveries, Runnable restore) {
+        if (key instanceof XaKey(XaId xid)) {
+            xa().acknowledge(xid, deliveries, _ -> {
+                restore.run();
+                return true;
+            });
+        } else if (active(key) instanceof Local local) {
+            local.restores.add(restore);
+            local.work.settle(deliveries, Outcome.ACCEPTED);
+        } else {
+            restore.run();
+        }
+    }
+
+    /** Makes the transaction's commit fail. */
+    void fail(TransactionKey key, String reason) {
+        if (key instanceof XaKey(XaId xid) && connection.dispatcher().isOpen()) {
+            xa().fail(xid, reason);
+        } else if (active(key) instanceof Local local) {
+            local.rollback(reason);
+        }
+    }
+
+    void process(Request request, Transact command) {
+        if (command.step() == TransactionStep.RECOVER) {
+            Runnable done = connection.dispatcher().await(_ -> {})::finish;
+            xa().recover(branches -> {
+                connection.send(OpenWireFrames.branchesResponse(request.id(), branches));
+                connection.onLargeResponse();
+                done.run();
+            });
+        } else if (command.key() instanceof XaKey(XaId xid)) {
+            processXa(request, command.step(), xid);
+        } else if (command.key() instanceof LocalKey(long id)) {
+            processLocal(request, command.step(), id);
+        } else {
+            connection.respond(request, OpenWireError.illegalState("the transaction ID is missing"));
+        }
+    }
+
+    private void processXa(Request request, TransactionStep step, XaId xid) {
+        Consumer<XaResult> respond = result -> {
+            if (result.isOk() && step == TransactionStep.PREPARE) {
+                connection.send(OpenWireFrames.integerResponse(request.id(), result.code().value()));
+            } else {
+                connection.respond(request, result.isOk() ? null : OpenWireError.of(result));
+            }
+        };
+        switch (step) {
+            case BEGIN -> xa().start(xid, XaSession.StartMode.NEW_OR_JOIN, 0, respond);
+            case END -> xa().end(xid, XaSession.EndMode.SUCCESS, respond);
+            case PREPARE -> xa().prepare(xid, respond);
+            case ROLLBACK -> xa().rollback(xid, respond);
+            case FORGET -> xa().forget(xid, respond);
+            default -> xa().commit(xid, step == TransactionStep.COMMIT_ONE_PHASE, respond);
+        }
+    }
+
+    private void processLocal(Request request, TransactionStep step, long id) {
+        if (step == TransactionStep.BEGIN) {
+            begin(request, id);
+            return;
+        }
+        Local local = locals.remove(id);
+        if (local == null) {
+            boolean harmless = step == TransactionStep.ROLLBACK;
+            connection.respond(request, harmless ? null : OpenWireError.rolledBack("unknown transaction " + id));
+        } else if (step == TransactionStep.COMMIT_ONE_PHASE && local.failure == null) {
+            local.commit(request);
+        } else {
+            String reason = Objects.requireNonNullElse(local.failure, step + " requires an XA transaction");
+            local.rollback(reason);
+            complete(request, step == TransactionStep.ROLLBACK ? null : OpenWireError.rolledBack(reason));
+        }
+    }
+
+    private void begin(Request request, long id) {
+        BrokerError refusal =
+                locals.containsKey(id) ? null : connection.session().connectionMemory().reserve(TRANSACTION_BYTES);
+        if (refusal == null) {
+            locals.computeIfAbsent(id, _ -> new Local());
+        }
+        connection.respond(request, refusal == null ? null : OpenWireError.of(refusal));
+    }
+
+    private void complete(Request request, @Nullable OpenWireError error) {
+        connection.session().connectionMemory().adjust(-TRANSACTION_BYTES);
+        connection.respond(request, error);
+    }
+
+    void release() {
+        locals.values().forEach(local -> local.rollback("the connection is closed"));
+        locals.clear();
+        if (xa != null) {
+            xa.close();
+        }
+    }
+
+    private final class Local {
+        private final List<Runnable> restores = new ArrayList<>(0);
+        private final BrokerSession.Transaction work = connection.session().beginTransaction(this::rollback);
+
+        /** Not null once the transaction has been rolled back. */
+        private @Nullable String failure;
+
+        void rollback(String reason) {
+            if (failure == null) {
+                failure = reason;
+                work.rollback();
+                restores.forEach(Runnable::run);
+                restores.clear();
+            }
+        }
+
+        void commit(Request request) {
+            connection.beginCleanup();
+            work.commit(Callback.then(() -> onCommitEnded(request, null), error -> {
+                restores.forEach(Runnable::run);
+                onCommitEnded(request, OpenWireError.rolledBack(ClientError.of(error).description()));
+            }));
+        }
+
+        private void onCommitEnded(Request request, @Nullable OpenWireError error) {
+            complete(request, error);
+            connection.endCleanup();
+        }
+    }
+}

@@ -1,0 +1,94 @@
+package io.sluicemq.protocol.openwire.codec;
+
+import io.sluicemq.api.XaId;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** The fields of a client's command that the broker uses. */
+public sealed interface OpenWireCommand {
+    /** A command with its envelope. {@code sizeBytes} is the size of its frame. */
+    record Request(int id, boolean responseRequired, int sizeBytes, OpenWireCommand command) {}
+
+    /** Identifies a producer or consumer. Its connection ID is ignored, so a client cannot name another's objects. */
+    record Id(long session, long value) {
+        @Override
+        public String toString() {
+            return session + ":" + value;
+        }
+    }
+
+    sealed interface TransactionKey {}
+
+    record LocalKey(long value) implements TransactionKey {}
+
+    record XaKey(XaId xid) implements TransactionKey {}
+
+    /**
+     * A message ID in an acknowledgement.
+     *
+     * @param deliveryId the broker sequence ID with which the message was dispatched
+     * @param fingerprint a hash of the producer's ID and sequence, which is the same on every connection
+     */
+    record MessageRef(long deliveryId, long fingerprint) {}
+
+    /** In wire order. */
+    enum AckType { DELIVERED, POISON, STANDARD, REDELIVERED, INDIVIDUAL, UNMATCHED, EXPIRED }
+
+    /** In wire order. */
+    enum TransactionStep { BEGIN, PREPARE, COMMIT_ONE_PHASE, COMMIT_TWO_PHASE, ROLLBACK, RECOVER, FORGET, END }
+
+    record Negotiate(int version, Map<String, @Nullable Object> options) implements OpenWireCommand {}
+
+    record Connect(String connectionId, String clientId, String password, String user, boolean faultTolerant)
+            implements OpenWireCommand {}
+
+    record AddSession(long session) implements OpenWireCommand {}
+
+    record AddProducer(Id id, @Nullable JmsDestination destination, int windowBytes) implements OpenWireCommand {}
+
+    record AddConsumer(
+            Id id,
+            boolean browser,
+            JmsDestination destination,
+            int prefetch,
+            String selector,
+            @Nullable String subscription,
+            boolean noLocal,
+            boolean exclusive,
+            int priority)
+            implements OpenWireCommand {}
+
+    /** @param type the {@link OpenWireType} of the ID */
+    record Remove(int type, Id id, long lastDeliveredId) implements OpenWireCommand {}
+
+    record ChangeDestination(JmsDestination destination, boolean add) implements OpenWireCommand {}
+
+    record Unsubscribe(String name) implements OpenWireCommand {}
+
+    record Transact(@Nullable TransactionKey key, TransactionStep step) implements OpenWireCommand {}
+
+    /**
+     * @param payloadBytes the size of the content and the properties
+     * @param refusal the size limit that made the broker discard the body, or null
+     */
+    record Send(OpenWireHeader header, byte[] body, long payloadBytes, @Nullable String refusal)
+            implements OpenWireCommand {}
+
+    record Acknowledge(
+            @Nullable TransactionKey transaction,
+            Id consumer,
+            AckType type,
+            @Nullable MessageRef first,
+            @Nullable MessageRef last,
+            int count)
+            implements OpenWireCommand {}
+
+    /** @param timeoutMillis 0 to wait indefinitely; negative not to wait */
+    record Pull(Id consumer, long timeoutMillis) implements OpenWireCommand {}
+
+    record SetPrefetch(Id consumer, int prefetch) implements OpenWireCommand {}
+
+    /** A command of which only the {@link OpenWireType} is decoded. */
+    record Other(int type) implements OpenWireCommand {}
+}

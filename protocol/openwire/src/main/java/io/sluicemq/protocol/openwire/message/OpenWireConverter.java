@@ -1,0 +1,194 @@
+package io.sluicemq.protocol.openwire.message;
+
+import io.sluicemq.api.AddressOperations;
+import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.PortableMessage.Body;
+import io.sluicemq.api.PortableMessage.Property;
+import io.sluicemq.api.TopologyOperations;
+import io.sluicemq.api.value.Binary;
+import io.sluicemq.api.value.UnsignedInteger;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
+import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
+import io.sluicemq.protocol.common.conversion.JmsMessageType;
+import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand;
+import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
+import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
+import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
+import io.sluicemq.protocol.openwire.codec.OpenWireType;
+import io.sluicemq.protocol.openwire.codec.OpenWireWriter;
+import io.sluicemq.protocol.openwire.codec.PrimitiveCodec;
+import java.time.Instant;
+import java.util.EnumMap;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** Converts between OpenWire messages and the protocol-neutral form, as docs/openwire.md describes. Never fails. */
+public final class OpenWireConverter {
+    /** In the order of their type codes. */
+    private static final List<JmsMessageType> TYPES = List.of(
+            JmsMessageType.MESSAGE,
+            JmsMessageType.BYTES,
+            JmsMessageType.MAP,
+            JmsMessageType.OBJECT,
+            JmsMessageType.STREAM,
+            JmsMessageType.TEXT);
+
+    private static final String REPLY_TO_TYPE = "x-opt-jms-reply-to";
+    private static final String FOREIGN_CONNECTION = "ID:sluicemq";
+    private static final OpenWireCommand.Id FOREIGN_PRODUCER = new OpenWireCommand.Id(0, 0);
+    private static final int DEFAULT_PRIORITY = 4;
+    private static final int MAX_PRIORITY = 9;
+
+    /** The message properties that carry standard properties without an OpenWire field. */
+    private static final Map<Property, String> HEADERS = Map.of(
+            Property.CONTENT_TYPE, "x-content-type",
+            Property.CONTENT_ENCODING, "x-content-encoding",
+            Property.REPLY_TO_GROUP_ID, "x-reply-to-group-id");
+
+    private static final ForeignMessageCache<OpenWireHeader> FOREIGN =
+            new ForeignMessageCache<>(OpenWireConverter::fromPortable);
+
+    private OpenWireConverter() {}
+
+    /** Returns a message of any protocol as an OpenWire consumer receives it. */
+    public static ForeignMessageCache.Converted<OpenWireHeader> toOpenWire(Message message) {
+        if (!(message.format() instanceof OpenWireMessageFormat)) {
+            return FOREIGN.convert(message);
+        }
+        OpenWireHeader header = new OpenWireHeader(message.header());
+        if (!message.deaths().isEmpty()) {
+            header = header.withProperties(withHistory(header.properties(), message.deaths()));
+        }
+        return new ForeignMessageCache.Converted<>(header, new Body.Data(message.body()));
+    }
+
+    private static Map<String, @Nullable Object> withHistory(
+            Map<String, @Nullable Object> headers, List<DeadLetterEvent> deaths) {
+        DeadLetterHeaders.write(deaths, headers::put);
+        headers.remove(DeadLetterHeaders.X_DEATH); // a list is not a valid JMS property
+        return headers;
+    }
+
+    static PortableMessage toPortable(Message message) {
+        OpenWireHeader header = new OpenWireHeader(message.header());
+        Map<Property, Object> properties = readProperties(header, message);
+        Map<String, @Nullable Object> headers = header.properties();
+        headers.keySet().removeIf(DeadLetterHeaders::isHistory);
+        HEADERS.forEach((property, name) -> {
+            if (headers.get(name) instanceof String) {
+                put(properties, property, headers.remove(name));
+            }
+        });
+        JmsMessageType type = TYPES.get(header.type() - OpenWireType.MESSAGE);
+        Body body;
+        try {
+            body = OpenWireBodies.decode(type, message.body(), header.isCompressed());
+        } catch (OpenWireFormatException e) {
+            headers.put("x-conversion-error", e.getMessage());
+            type = JmsMessageType.BYTES;
+            body = new Body.Data(message.body());
+        }
+        switch (type) {
+            case TEXT -> properties.putIfAbsent(Property.CONTENT_TYPE, "text/plain");
+            case OBJECT -> properties.put(Property.CONTENT_TYPE, JmsMessageType.JAVA_OBJECT);
+            default -> {}
+        }
+        Map<String, @Nullable Object> annotations = new LinkedHashMap<>();
+        annotations.put(PortableMessage.JMS_TYPE, type.code());
+        if (header.replyTo() instanceof JmsDestination replyTo) {
+            properties.put(Property.REPLY_TO, replyTo.name());
+            annotations.put(REPLY_TO_TYPE, (byte) ((replyTo.temporary() ? 2 : 0) + (replyTo.topic() ? 1 : 0)));
+        }
+        return new PortableMessage(header.priority(), properties, annotations, headers, message.deaths(), body);
+    }
+
+    private static Map<Property, Object> readProperties(OpenWireHeader header, Message message) {
+        Map<Property, Object> properties = new EnumMap<>(Property.class);
+        put(properties, Property.MESSAGE_ID, header.messageId());
+        put(properties, Property.CORRELATION_ID, header.correlationId());
+        put(properties, Property.SUBJECT, header.jmsType());
+        put(properties, Property.GROUP_ID, header.group());
+        if (header.groupSequence() != 0) {
+            long sequence = Integer.toUnsignedLong(header.groupSequence());
+            properties.put(Property.GROUP_SEQUENCE, new UnsignedInteger.OfInt(sequence));
+        }
+        if (header.timestamp() > 0) {
+            properties.put(Property.CREATION_TIME, Instant.ofEpochMilli(header.timestamp()));
+        }
+        if (header.expiration() > 0 && message.ttlMillis() != Message.NO_TTL) {
+            properties.put(Property.EXPIRY_TIME, Instant.ofEpochMilli(header.expiration()));
+        }
+        return properties;
+    }
+
+    private static void put(Map<Property, Object> properties, Property property, @Nullable Object value) {
+        if (value != null) {
+            properties.put(property, value);
+        }
+    }
+
+    private static ForeignMessageCache.Converted<OpenWireHeader> fromPortable(Message message, PortableMessage source) {
+        JmsMessageType type = JmsMessageType.of(source);
+        Body.Data body = OpenWireBodies.encode(type, source.body());
+        OpenWireWriter out = new OpenWireWriter().command(OpenWireType.MESSAGE + TYPES.indexOf(type));
+        out.producerId(FOREIGN_CONNECTION, FOREIGN_PRODUCER).zeros(3); // both destinations and the transaction
+        out.begin(OpenWireType.MESSAGE_ID).string(text(source.get(Property.MESSAGE_ID)));
+        out.producerId(FOREIGN_CONNECTION, FOREIGN_PRODUCER).zeros(2 * Long.BYTES + 1); // sequences, transaction
+        out.string(source.text(Property.GROUP_ID));
+        out.int32(source.get(Property.GROUP_SEQUENCE) instanceof UnsignedInteger number ? (int) number.value() : 0);
+        out.string(text(source.get(Property.CORRELATION_ID))).bool(message.durable());
+        out.int64(millis(source.get(Property.EXPIRY_TIME)));
+        out.int8(Math.min(Objects.requireNonNullElse(source.priority(), DEFAULT_PRIORITY), MAX_PRIORITY));
+        out.destination(replyTo(source)).int64(millis(source.get(Property.CREATION_TIME)));
+        out.string(source.text(Property.SUBJECT)).bool(body.length() > 0);
+        out.binary(PrimitiveCodec.encodeMap(headers(source, type))).zeros(1 + OpenWireFrames.EMPTY_TRAILER_BYTES);
+        return new ForeignMessageCache.Converted<>(new OpenWireHeader(out.toBytes()), body);
+    }
+
+    private static Map<String, @Nullable Object> headers(PortableMessage source, JmsMessageType type) {
+        Map<String, @Nullable Object> headers = new LinkedHashMap<>(source.annotations());
+        headers.keySet().removeIf(name -> name.startsWith("x-opt-"));
+        headers.putAll(source.headers());
+        boolean typeSuffices = type != JmsMessageType.BYTES || JmsMessageType.declaredBy(source) != null;
+        HEADERS.forEach((property, name) -> {
+            if (source.text(property) instanceof String text && !(property == Property.CONTENT_TYPE && typeSuffices)) {
+                headers.put(name, text);
+            }
+        });
+        return withHistory(headers, source.deaths());
+    }
+
+    private static @Nullable JmsDestination replyTo(PortableMessage source) {
+        String address = source.text(Property.REPLY_TO);
+        if (address == null) {
+            return null;
+        }
+        boolean declaredTopic = source.annotations().get(REPLY_TO_TYPE) instanceof Byte type && type == 1;
+        QpidAddressConverter.Route route = QpidAddressConverter.toRoute(address, declaredTopic);
+        boolean topic = !route.exchange().isEmpty();
+        String name = !topic || route.exchange().equals(AddressOperations.TOPIC_EXCHANGE) ? route.key() : route.exchange();
+        boolean temporary = name.startsWith(
+                topic ? TopologyOperations.TEMPORARY_TOPIC_PREFIX : TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX);
+        return OpenWireHeader.isReadable(name) ? new JmsDestination(name, topic, temporary) : null;
+    }
+
+    private static @Nullable String text(@Nullable Object id) {
+        return switch (id) {
+            case null -> null;
+            case Binary binary -> "ID:AMQP_BINARY:" + HexFormat.of().withUpperCase().formatHex(binary.bytes());
+            default -> id.toString();
+        };
+    }
+
+    private static long millis(@Nullable Object time) {
+        return time instanceof Instant instant ? instant.toEpochMilli() : 0;
+    }
+}
