@@ -16,7 +16,7 @@ import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
 import io.sluicemq.protocol.openwire.codec.OpenWireType;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,7 +31,7 @@ final class OpenWireConnection extends ProtocolConnection {
     private final OpenWireInput input;
 
     /** Random, so that an acknowledgement from before a reconnection cannot name another message. */
-    private final long firstDeliveryId = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
+    private final long firstDeliveryId = new SplittableRandom().nextLong(1, Long.MAX_VALUE / 2);
 
     private long nextDeliveryId = firstDeliveryId;
     private @Nullable OpenWireDispatcher dispatcher;

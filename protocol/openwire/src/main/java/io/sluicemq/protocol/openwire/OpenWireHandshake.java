@@ -123,9 +123,10 @@ final class OpenWireHandshake {
             return;
         }
         String name = connection.transport().name();
+        boolean sole = !clientId.equals(connectionId);
         login.connect(
                 new Broker.SessionSpec(
-                        virtualHost, login.user(), name, OpenWireProvider.NAME, product, clientId, true, connection),
+                        virtualHost, login.user(), name, OpenWireProvider.NAME, product, clientId, sole, connection),
                 session -> {
                     if (connection.open(session)) {
                         connection.onOpened();

@@ -16,6 +16,7 @@ import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
 import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
+import io.sluicemq.protocol.openwire.message.OpenWireMessageFormat;
 import io.sluicemq.selector.InvalidSelectorException;
 import io.sluicemq.selector.SelectorCompiler;
 import java.lang.reflect.Method;
@@ -37,6 +38,7 @@ final class FuzzTargets {
             new FuzzedAmqp091("amqp09", 0x01_01_00_09, "qpid"),
             new FuzzedAmqp091("amqp08", 0x01_01_08_00, "qpid"),
             new FuzzedAmqp010(),
+            new FuzzedOpenWire(),
             new FuzzedAmqp10());
 
     private FuzzTargets() {}
@@ -57,6 +59,7 @@ final class FuzzTargets {
         // These need no broker and run much faster.
         all.add(stored("codec-amqp091", PROTOCOLS.getFirst(), Amqp091MessageFormat.INSTANCE));
         all.add(stored("codec-amqp010", new FuzzedAmqp010(), Amqp010MessageFormat.INSTANCE));
+        all.add(stored("codec-openwire", new FuzzedOpenWire(), OpenWireMessageFormat.INSTANCE));
         all.add(new FuzzTarget("codec-amqp10", new FuzzedAmqp10().messages(), FuzzTargets::parseSections));
         all.add(new FuzzTarget(
                 "codec-selector",

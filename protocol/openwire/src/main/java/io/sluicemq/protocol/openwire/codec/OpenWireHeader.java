@@ -7,6 +7,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -99,7 +100,7 @@ public final class OpenWireHeader {
         in.skipBrokerPath();
         in.skip(2 * Long.BYTES + 1); // brokerInTime, brokerOutTime, JMSXGroupFirstForConsumer
         check(OpenWireType.isMessage(type()) && type() != OpenWireType.BLOB_MESSAGE, "BlobMessage is not supported");
-        check(!in.hasRemaining() && bytes.length <= MAX_BYTES, "the message header is too long");
+        check(!in.hasRemaining(), "unexpected bytes after the message");
     }
 
     private static void check(boolean condition, String problem) {
@@ -122,7 +123,8 @@ public final class OpenWireHeader {
 
     /** Returns whether a client can decode a destination name. It drops its connection if it cannot. */
     public static boolean isReadable(String name) {
-        return !name.trim().isEmpty() && name.indexOf('?') < 0;
+        return !name.trim().isEmpty() && name.indexOf('?') < 0
+                && (name.indexOf(',') < 0 || Stream.of(name.split(",")).noneMatch(part -> part.trim().endsWith("://")));
     }
 
     public byte[] bytes() {

@@ -1,0 +1,95 @@
+package io.sluicemq.interop.openwire;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.interop.amqp10.DisconnectingProxy;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import jakarta.jms.MessageConsumer;
+import jakarta.jms.MessageProducer;
+import jakarta.jms.Queue;
+import jakarta.jms.Session;
+import java.net.URI;
+import java.util.concurrent.Future;
+import org.apache.activemq.ActiveMQConnection;
+import org.apache.activemq.command.ActiveMQDestination;
+import org.apache.activemq.command.ConnectionInfo;
+import org.apache.activemq.command.Response;
+import org.apache.activemq.transport.DefaultTransportListener;
+import org.apache.activemq.transport.Transport;
+import org.apache.activemq.transport.TransportFactory;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+@DisabledOnRabbitMq("OpenWire")
+class OpenWireFailoverTest extends OpenWireTestBase {
+    private DisconnectingProxy proxy;
+    private ActiveMQConnection connection;
+
+    @BeforeEach
+    void connectThroughProxy() throws Exception {
+        proxy = DisconnectingProxy.to(lab.broker().host(), lab.broker().port());
+        connection = connectTo("failover:(tcp://127.0.0.1:" + proxy.port() + ")?jms.clientID=" + lab.name("client")
+                + "&jms.consumerFailoverRedeliveryWaitPeriod=" + TIMEOUT_MILLIS);
+        lab.closing(proxy);
+    }
+
+    @Test
+    void shouldNotDuplicateASendWhoseResponseWasLost() throws Exception {
+        String queue = lab.queue();
+        Session session = session(connection);
+        MessageProducer producer = session.createProducer(session.createQueue(queue));
+        proxy.discardResponses(true);
+        Future<?> sent = inBackground(() -> {
+            producer.send(session.createTextMessage("once"));
+            return null;
+        });
+        InteropFixture.until("stored", () -> lab.depth(queue) == 1);
+
+        proxy.discardResponses(false);
+        proxy.disconnect();
+
+        sent.get();
+        producer.send(session.createTextMessage("next"));
+        assertThat(lab.drain(queue)).containsExactly("once", "next");
+    }
+
+    @Test
+    void shouldContinueATransactionAndRestoreTemporaryQueues() throws Exception {
+        Session plain = session(connection);
+        Queue in = plain.createQueue(lab.queue());
+        Queue out = plain.createTemporaryQueue();
+        MessageConsumer results = plain.createConsumer(out);
+        send(plain, in, "1", "2");
+        Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
+        MessageConsumer consumer = session.createConsumer(in);
+        expect(consumer, "1", "2");
+        send(session, out, "result");
+
+        proxy.disconnect();
+
+        send(plain, in, "3");
+        expect(consumer, "3");
+        session.commit();
+        InteropFixture.until("restored", () -> !connection.isDeleted((ActiveMQDestination) out));
+        send(plain, out, "marker");
+        expect(results, "result", "marker");
+        connection.close();
+        assertThat(lab.depth(in.getQueueName())).isZero();
+    }
+
+    @Test
+    void shouldReplaceAHalfOpenConnection() throws Exception {
+        ConnectionInfo info = connection.getConnectionInfo().copy();
+        connection.close();
+        info.setFaultTolerant(true);
+
+        for (int i = 0; i < 2; i++) {
+            Transport transport = TransportFactory.connect(URI.create(url()));
+            lab.<AutoCloseable>closing(transport::stop);
+            transport.setTransportListener(new DefaultTransportListener());
+            transport.start();
+            assertThat(transport.request(info)).isExactlyInstanceOf(Response.class);
+        }
+    }
+}

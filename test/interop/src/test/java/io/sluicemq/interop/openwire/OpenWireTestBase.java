@@ -1,0 +1,77 @@
+package io.sluicemq.interop.openwire;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
+import jakarta.jms.Connection;
+import jakarta.jms.Destination;
+import jakarta.jms.JMSException;
+import jakarta.jms.Message;
+import jakarta.jms.MessageConsumer;
+import jakarta.jms.MessageProducer;
+import jakarta.jms.Session;
+import jakarta.jms.TextMessage;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import org.apache.activemq.ActiveMQConnection;
+import org.apache.activemq.ActiveMQConnectionFactory;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/** Connections to the shared broker, and common operations. */
+@ExtendWith(InteropExtension.class)
+abstract class OpenWireTestBase {
+    static final long TIMEOUT_MILLIS = 1000 * Long.getLong("contract.timeout", 15);
+
+    InteropFixture lab;
+
+    @BeforeEach
+    void useFixture(InteropFixture fixture) {
+        lab = fixture;
+    }
+
+    String url() {
+        return "tcp://" + lab.broker().host() + ":" + lab.broker().port();
+    }
+
+    ActiveMQConnection connectTo(String url) throws JMSException {
+        Connection connection = new ActiveMQConnectionFactory(url).createConnection("guest", "guest");
+        lab.closing(connection).start();
+        return (ActiveMQConnection) connection;
+    }
+
+    ActiveMQConnection connect(String options) throws JMSException {
+        return connectTo(url() + (options.isEmpty() ? "" : "?" + options));
+    }
+
+    static Session session(Connection connection) throws JMSException {
+        return connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+    }
+
+    static void send(Session session, Destination destination, String... texts) throws JMSException {
+        try (MessageProducer producer = session.createProducer(destination)) {
+            for (String text : texts) {
+                producer.send(session.createTextMessage(text));
+            }
+        }
+    }
+
+    /** Asserts the next messages, and returns the last. */
+    static Message expect(MessageConsumer consumer, String... texts) throws JMSException {
+        TextMessage message = null;
+        for (String text : texts) {
+            message = (TextMessage) consumer.receive(TIMEOUT_MILLIS);
+            assertThat(message).as("message %s", text).isNotNull();
+            assertThat(message.getText()).isEqualTo(text);
+        }
+        return message;
+    }
+
+    static <T> Future<T> inBackground(Callable<T> action) {
+        FutureTask<T> task = new FutureTask<>(action);
+        Thread.ofPlatform().daemon().start(task);
+        return task;
+    }
+}

@@ -1,0 +1,2 @@
+/** OpenWire features beyond the contract suite, with the ActiveMQ client. */
+package io.sluicemq.interop.openwire;
