@@ -30,7 +30,7 @@ public final class BrokerWarningLog implements AutoCloseable {
 
     private BrokerWarningLog() {}
 
-    static BrokerWarningLog listen() {
+    public static BrokerWarningLog listen() {
         BrokerWarningLog log = new BrokerWarningLog();
         Logger logger = logger();
         log.appender.setContext(logger.getLoggerContext());

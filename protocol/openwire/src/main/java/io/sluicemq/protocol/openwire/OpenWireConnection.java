@@ -92,6 +92,8 @@ final class OpenWireConnection extends ProtocolConnection {
             if (request.responseRequired()) {
                 sendHeartbeat();
             }
+        } else if (type == OpenWireType.CONNECTION_CONTROL) {
+            respond(request, null); // a failover client sends it before login, and ConnectionInfo repeats its content
         } else if (running()) {
             dispatcher().submit(request);
         } else if (type == OpenWireType.SHUTDOWN_INFO) {

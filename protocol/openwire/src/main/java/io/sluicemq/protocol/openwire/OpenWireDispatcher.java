@@ -121,7 +121,6 @@ final class OpenWireDispatcher implements CommandQueue.Handler<Request> {
             case ChangeDestination change when change.add() -> destinations.create(change.destination(), steps);
             case ChangeDestination change -> destinations.delete(change.destination(), steps);
             case Unsubscribe unsubscribe -> destinations.unsubscribe(unsubscribe.name(), steps);
-            case Other other when other.type() == OpenWireType.CONNECTION_CONTROL -> {} // repeats ConnectionInfo
             case Other other when other.type() == OpenWireType.BROKER_INFO ->
                 steps.fail(OpenWireError.unsupported("a network connector"));
             case Other other -> steps.fail(OpenWireError.unsupported("command type " + other.type()));

@@ -122,6 +122,7 @@ final class FuzzedOpenWire implements FuzzedProtocol {
     @Override
     public List<byte[]> conversations() {
         byte[] local = new OpenWireWriter().begin(OpenWireType.LOCAL_TRANSACTION_ID).int64(1).bool(false).toBytes();
+        byte[] xa = new OpenWireWriter().begin(OpenWireType.XA_TRANSACTION_ID).int32(1).binary(TEXT).bool(false).toBytes();
         OpenWireFrames.Frame remove = out -> out.command(OpenWireType.REMOVE_INFO).consumerId("c", ID).int64(-1);
         OpenWireFrames.Frame pull =
                 out -> out.command(OpenWireType.MESSAGE_PULL).consumerId("c", ID).bool(false).int64(-1);
@@ -132,6 +133,7 @@ final class FuzzedOpenWire implements FuzzedProtocol {
                 frames(send(NO_TRANSACTION), consumer(QUEUES, true, 1), ack(NO_TRANSACTION)),
                 frames(consumer(QUEUES, false, 5), step(local, 0), send(local), step(local, 2), step(local, 0),
                         ack(local), remove, step(local, 4)),
+                frames(step(xa, 0), send(xa), step(xa, 7), step(xa, 1), step(xa, 5), step(xa, 3)),
                 frames(consumer(advisories, false, 1), destination(0), destination(1), remove));
     }
 }

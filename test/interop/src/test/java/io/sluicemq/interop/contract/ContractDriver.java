@@ -26,4 +26,9 @@ interface ContractDriver {
     default void assertDisconnectedAsSlow(ContractConnection connection, Receiver receiver) throws Exception {
         assertThat(connection.awaitError()).hasStackTraceContaining("Consuming too slow.");
     }
+
+    /** Returns a part of the error for a consumer on another connection's temporary queue. */
+    default String ownershipError(String queue) {
+        return queue;
+    }
 }

@@ -75,9 +75,9 @@ class DestinationContractTest {
         owner.send(queue, "private");
         ContractSession other = fixture.connect().expectFailure().session();
 
-        // The plain name bypasses the ownership check in JMS clients.
+        // The plain name bypasses the ownership check in most JMS clients.
         assertThatThrownBy(() -> other.consume(ContractDestination.queue(queue.name())))
-                .hasStackTraceContaining(queue.name());
+                .hasStackTraceContaining(fixture.client.driver.ownershipError(queue.name()));
 
         owner.consume(queue).expect("private");
     }

@@ -178,7 +178,8 @@ class OpenWireCodecTest {
 
         assertThat(((Body.Fields) compressed(map).body()).fields()).isEqualTo(Map.of("c", new CodePoint('x')));
         assertThat(((Body.Elements) compressed(stream).body()).elements()).isEqualTo(List.of(new Binary(new byte[] {1})));
-        assertThat(((Body.Data) compressed(bytes).body()).bytes()).containsExactly(0, 7);
+        Body.Data data = (Body.Data) compressed(bytes).body();
+        assertThat(Arrays.copyOf(data.bytes(), data.length())).containsExactly(0, 7);
         assertThat(compressed(bomb).headers()).containsKey("x-conversion-error");
     }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropFixture;
 import jakarta.jms.Connection;
+import jakarta.jms.Destination;
 import jakarta.jms.InvalidDestinationException;
 import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
@@ -16,6 +17,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.apache.activemq.ActiveMQConnection;
 import org.apache.activemq.command.ActiveMQDestination;
+import org.apache.activemq.command.ConsumerId;
+import org.apache.activemq.command.ConsumerInfo;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -102,10 +105,17 @@ class OpenWireDestinationTest extends OpenWireTestBase {
     }
 
     @Test
-    void shouldNotDeleteTheTemporaryTopicOfAnotherConnection() throws Exception {
-        var topic = (ActiveMQDestination) session(connect("")).createTemporaryTopic();
+    void shouldEnforceTheOwnerOfATemporaryDestination() throws Exception {
+        Session owner = session(connect(""));
+        ActiveMQConnection other = connect("");
+        for (Destination each : List.of(owner.createTemporaryQueue(), owner.createTemporaryTopic())) {
+            ConsumerInfo info = new ConsumerInfo(new ConsumerId("c:1:1"));
+            info.setDestination((ActiveMQDestination) each);
 
-        assertThatThrownBy(() -> connect("").destroyDestination(topic)).hasMessageContaining("does not belong");
+            assertThatThrownBy(() -> other.syncSendPacket(info)).hasMessageContaining("does not belong");
+            assertThatThrownBy(() -> other.destroyDestination(info.getDestination()))
+                    .hasMessageContaining("does not belong");
+        }
     }
 
     @Test

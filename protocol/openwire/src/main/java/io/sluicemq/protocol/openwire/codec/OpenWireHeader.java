@@ -2,6 +2,7 @@ package io.sluicemq.protocol.openwire.codec;
 
 import io.sluicemq.api.Message;
 import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Id;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -24,7 +25,7 @@ public final class OpenWireHeader {
     private static final int BEFORE_REDELIVERY_BYTES = 3;
 
     private final byte[] bytes;
-    private final OpenWireCommand.Id producer;
+    private final Id producer;
     private final int destinationAt;
     private final int transactionAt;
     private final int originalDestinationAt;
@@ -91,7 +92,8 @@ public final class OpenWireHeader {
             new PrimitiveCodec(in).checkMap();
         }
         check(in.position() == trailerAt(), "the length of the properties is wrong");
-        check(!in.bool() && !in.bool(), "embedded commands and target consumers are not supported");
+        check(!in.bool(), "embedded commands are not supported");
+        check(!in.bool(), "a target consumer is not supported");
         in.skip(1 + Integer.BYTES); // compressed, redeliveryCounter
         in.skipBrokerPath();
         in.skip(Long.BYTES); // arrival
@@ -143,7 +145,7 @@ public final class OpenWireHeader {
         return bytes[ENVELOPE_BYTES - 1] != 0;
     }
 
-    public OpenWireCommand.Id producer() {
+    public Id producer() {
         return producer;
     }
 
@@ -156,7 +158,7 @@ public final class OpenWireHeader {
         return Arrays.equals(bytes, destinationAt, transactionAt, encoded, 0, encoded.length);
     }
 
-    public OpenWireCommand.@Nullable TransactionKey transaction() {
+    public @Nullable TransactionKey transaction() {
         return at(transactionAt).transaction();
     }
 

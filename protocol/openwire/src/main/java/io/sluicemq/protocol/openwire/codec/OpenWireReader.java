@@ -2,8 +2,11 @@ package io.sluicemq.protocol.openwire.codec;
 
 import io.sluicemq.api.XaId;
 import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Id;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.LocalKey;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.MessageRef;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.XaKey;
 import java.util.Arrays;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -136,18 +139,18 @@ public final class OpenWireReader {
     }
 
     /** Reads a required producer or consumer ID. */
-    OpenWireCommand.Id id(int type) {
+    Id id(int type) {
         require(type);
         return idFields(type);
     }
 
-    OpenWireCommand.Id idFields(int type) {
+    Id idFields(int type) {
         skipString();
         long first = type == OpenWireType.CONNECTION_ID ? 0 : int64();
         long second = type >= OpenWireType.CONSUMER_ID ? int64() : 0;
         return type == OpenWireType.PRODUCER_ID
-                ? new OpenWireCommand.Id(second, first)
-                : new OpenWireCommand.Id(first, second);
+                ? new Id(second, first)
+                : new Id(first, second);
     }
 
     public @Nullable JmsDestination destination() {
@@ -169,14 +172,14 @@ public final class OpenWireReader {
         }
     }
 
-    OpenWireCommand.@Nullable TransactionKey transaction() {
+    @Nullable TransactionKey transaction() {
         int type = begin(OpenWireType.LOCAL_TRANSACTION_ID, OpenWireType.XA_TRANSACTION_ID);
         if (type != OpenWireType.LOCAL_TRANSACTION_ID) {
-            return type == 0 ? null : new OpenWireCommand.XaKey(XaId.of(int32(), xidPart(), xidPart()));
+            return type == 0 ? null : new XaKey(XaId.of(int32(), xidPart(), xidPart()));
         }
         long value = int64();
         skipConnectionId();
-        return new OpenWireCommand.LocalKey(value);
+        return new LocalKey(value);
     }
 
     private byte[] xidPart() {
@@ -188,7 +191,7 @@ public final class OpenWireReader {
     }
 
     /** @param identify whether to compute the fingerprint */
-    OpenWireCommand.@Nullable MessageRef messageRef(boolean identify) {
+    @Nullable MessageRef messageRef(boolean identify) {
         if (!begin(OpenWireType.MESSAGE_ID)) {
             return null;
         }
@@ -200,6 +203,6 @@ public final class OpenWireReader {
         for (int i = from; identify && i < position; i++) {
             fingerprint = (fingerprint ^ (bytes[i] & 0xFF)) * 0x100000001B3L; // FNV-1a
         }
-        return new OpenWireCommand.MessageRef(int64(), fingerprint);
+        return new MessageRef(int64(), fingerprint);
     }
 }

@@ -31,7 +31,12 @@ final class OpenWireBodies {
         byte[] content = compressed ? inflate(stored, type == JmsMessageType.BYTES ? Integer.BYTES : 0) : stored;
         OpenWireReader in = new OpenWireReader(content, 0);
         return switch (type) {
-            case MESSAGE, BYTES, OBJECT -> new Body.Data(content);
+            case MESSAGE, OBJECT -> new Body.Data(content);
+            case BYTES -> {
+                // The client compresses its whole buffer, so only the prefix gives the length.
+                int length = compressed ? new OpenWireReader(stored, 0).int32() : content.length;
+                yield new Body.Data(content, in.skip(length), length);
+            }
             case MAP -> new Body.Fields(new PrimitiveCodec(in).readMap(), new Body.Encoded(EMPTY));
             case STREAM -> new Body.Elements(new PrimitiveCodec(in).readStream(), new Body.Encoded(EMPTY));
             case TEXT -> {
@@ -50,7 +55,7 @@ final class OpenWireBodies {
     private static byte[] inflate(byte[] content, int from) {
         try (InputStream in = new InflaterInputStream(new ByteArrayInputStream(content, from, content.length))) {
             byte[] inflated = in.readNBytes(MAX_INFLATED_BYTES);
-            if (in.read() >= 0) {
+            if (in.read() >= 0 && (from == 0 || new OpenWireReader(content, 0).int32() > inflated.length)) {
                 throw new OpenWireFormatException("the body inflates to more than " + MAX_INFLATED_BYTES + " bytes");
             }
             return inflated;

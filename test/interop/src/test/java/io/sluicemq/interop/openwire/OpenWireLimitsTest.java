@@ -1,0 +1,107 @@
+package io.sluicemq.interop.openwire;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sluicemq.campaign.BrokerWarningLog;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.config.LimitConfigKeys;
+import jakarta.jms.Connection;
+import jakarta.jms.JMSException;
+import jakarta.jms.Message;
+import jakarta.jms.MessageConsumer;
+import jakarta.jms.Queue;
+import jakarta.jms.Session;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.concurrent.Future;
+import org.apache.activemq.ActiveMQConnection;
+import org.apache.activemq.ActiveMQConnectionFactory;
+import org.apache.activemq.command.ActiveMQDestination;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@DisabledOnRabbitMq("OpenWire")
+class OpenWireLimitsTest extends OpenWireTestBase {
+    private static ActiveMQConnection login(SluiceMQ broker, String user) throws JMSException {
+        String url = "tcp://127.0.0.1:" + broker.amqpPort();
+        Connection connection = new ActiveMQConnectionFactory(url).createConnection(user, user);
+        connection.start();
+        return (ActiveMQConnection) connection;
+    }
+
+    @Test
+    void shouldRefuseAnOversizedMessageAndItsTransaction() throws Exception {
+        try (SluiceMQ broker = SluiceMQ.builder().port(0).limit(LimitConfigKeys.MAX_MESSAGE_SIZE, 2L << 20).start();
+                Connection connection = login(broker, "guest")) {
+            Session session = session(connection);
+            Session transacted = connection.createSession(true, Session.SESSION_TRANSACTED);
+            Queue queue = session.createQueue("q");
+            String oversized = "x".repeat(3 << 20);
+            String large = "x".repeat(3 << 19);
+
+            assertThatThrownBy(() -> send(session, queue, oversized)).hasMessageContaining("max size");
+            send(transacted, queue, "rolled back", oversized);
+            assertThatThrownBy(transacted::commit).hasMessageContaining("max size");
+
+            send(session, queue, large, "small");
+            expect(session.createConsumer(queue), large, "small");
+        }
+    }
+
+    @Test
+    void shouldConsumeOnAConnectionThatAnAlarmBlocks() throws Exception {
+        try (BrokerWarningLog log = BrokerWarningLog.listen();
+                SluiceMQ broker = SluiceMQ.builder().port(0).ioThreads(2).limit(LimitConfigKeys.MESSAGE_MEMORY, 8L << 20).start();
+                Connection connection = login(broker, "guest")) {
+            Session session = session(connection);
+            Queue queue = session.createQueue("q");
+            String[] texts = Collections.nCopies(300, "x".repeat(32 << 10)).toArray(String[]::new);
+            Future<?> sent = inBackground(() -> {
+                send(session, queue, texts);
+                return null;
+            });
+            InteropFixture.until("alarm", () -> log.takeLines().toString().contains("Memory alarm"));
+
+            Session transacted = connection.createSession(true, Session.SESSION_TRANSACTED);
+            MessageConsumer consumer = transacted.createConsumer(queue);
+            for (String text : texts) {
+                expect(consumer, text);
+                transacted.commit();
+            }
+            sent.get();
+        }
+    }
+
+    @Test
+    void shouldRevealATemporaryQueueToARestrictedUserOnlyAsReplyTo(@TempDir Path directory) throws Exception {
+        Path file = Files.writeString(directory.resolve("sluicemq.yaml"), """
+                users:
+                  - name: app
+                    password: app
+                    permissions: [{virtual-host: /, configure: [q], write: [q], read: [q]}]
+                """);
+        try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start();
+                Connection requester = login(broker, "app")) {
+            Session session = session(requester);
+            Queue queue = session.createQueue("q");
+            Queue replies = session.createTemporaryQueue();
+            assertThatThrownBy(() -> send(session, session.createQueue("q,other"), "x"))
+                    .hasMessageContaining("write access to queue 'other'");
+            Message request = session.createTextMessage("request");
+            request.setJMSReplyTo(replies);
+            session.createProducer(queue).send(request);
+
+            try (ActiveMQConnection responder = login(broker, "app")) {
+                assertThat(responder.isDeleted((ActiveMQDestination) replies)).isTrue();
+                Session responding = session(responder);
+                send(responding, expect(responding.createConsumer(queue), "request").getJMSReplyTo(), "reply");
+            }
+
+            expect(session.createConsumer(replies), "reply");
+        }
+    }
+}
