@@ -15,6 +15,7 @@ import io.sluicemq.protocol.amqp091.conversion.QpidProperties;
 import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import java.math.BigDecimal;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 
@@ -36,8 +37,8 @@ public final class Amqp091MessageFormat implements MessageFormat {
     @Override
     public boolean isValidHeader(byte[] header) {
         try {
-            BasicProperties.of(header);
-            return true;
+            // A stored header is delivered unchanged, so it must not need normalization.
+            return Arrays.equals(BasicProperties.of(header).bytes(), header);
         } catch (ProtocolFaultException e) {
             return false;
         }

@@ -118,6 +118,19 @@ class QpidDialectTest {
 
     @Test
     @DisabledOnRabbitMq(NO_DIALECT)
+    void shouldDeliverACharacterPropertyAsAString(InteropFixture lab) throws Exception {
+        String name = lab.queue();
+        Session session = session(connect(lab, "0-9", ""));
+        Message message = session.createMessage();
+        message.setObjectProperty("grade", 'A');
+
+        session.createProducer(session.createQueue("ADDR:" + name)).send(message);
+
+        assertThat(lab.channel().basicGet(name, true).getProps().getHeaders().get("grade")).hasToString("A");
+    }
+
+    @Test
+    @DisabledOnRabbitMq(NO_DIALECT)
     void shouldBrowseBeyondTheOutputWindow(InteropFixture lab) throws Exception {
         String name = lab.queue();
         lab.send(name, Collections.nCopies(40, "x".repeat(30_000)).toArray(String[]::new));

@@ -1,6 +1,8 @@
 package io.sluicemq.protocol.amqp091.codec;
 
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Map;
@@ -58,6 +60,8 @@ public final class BasicProperties {
                 deliveryMode = bytes[at];
             } else if (property == BasicProperty.PRIORITY) {
                 priority = bytes[at];
+            } else if (property == BasicProperty.HEADERS && FieldTable.validate(bytes, at, end)) {
+                return of(withStandardTypes(bytes, at, end));
             }
             at = end;
         }
@@ -72,16 +76,19 @@ public final class BasicProperties {
             case SHORT_STRING -> FieldTable.shortStringEnd(bytes, at, bytes.length);
             case OCTET -> at + 1;
             case TIMESTAMP -> at + Long.BYTES;
-            case TABLE -> {
-                int tableEnd = FieldTable.blockEnd(bytes, at, bytes.length);
-                FieldTable.validate(bytes, at, tableEnd);
-                yield tableEnd;
-            }
+            case TABLE -> FieldTable.blockEnd(bytes, at, bytes.length);
         };
         if (end > bytes.length) {
             throw ProtocolFaultException.syntax("message properties are truncated");
         }
         return end;
+    }
+
+    /** Re-encodes the headers, because other clients close their connection on a type that only Qpid defines. */
+    private static byte[] withStandardTypes(byte[] bytes, int from, int end) {
+        ByteBuf out = Unpooled.buffer(bytes.length).writeBytes(bytes, 0, from);
+        FieldTable.write(out, FieldTable.decode(bytes, from, end));
+        return ByteBufUtil.getBytes(out.writeBytes(bytes, end, bytes.length - end));
     }
 
     private static byte[] withoutContinuation(byte[] bytes) {

@@ -28,6 +28,8 @@ import java.util.OptionalLong;
  *                                                          V null
  * </pre>
  *
+ * <p>Qpid's types {@code c} and {@code C} (strings) and {@code k} (a one-byte character) are read as strings.
+ *
  * <p>Layout: {@code table = length(u32) { name(shortstr) type(octet) value }*}, {@code A = length(u32) { type value
  * }*}. A duplicate name keeps its first position and its last value. Names must be valid
  * UTF-8. Nesting is limited to {@link #MAX_DEPTH}. Decoding allocates in
@@ -52,10 +54,10 @@ public final class FieldTable {
         return readTable(bytes, start, end, 1);
     }
 
-    /** Performs the checks of {@link #decode} without allocating. */
-    static void validate(byte[] bytes, int from, int end) {
+    /** Performs the checks of {@link #decode} without allocating. Returns whether the table has one of Qpid's types. */
+    static boolean validate(byte[] bytes, int from, int end) {
         int start = bodyOf(bytes, from, end);
-        skipTable(bytes, start, end, 1);
+        return skipTable(bytes, start, end, 1);
     }
 
     /** Returns the offset of the first entry, after checking that the table ends exactly at {@code end}. */
@@ -99,35 +101,41 @@ public final class FieldTable {
         return start + size;
     }
 
-    private static int skipValue(byte[] bytes, int from, int end, int depth) {
-        int valueEnd = valueEnd(bytes, from, end);
+    private static boolean skipValue(byte[] bytes, int from, int valueEnd, int depth) {
         int body = from + 1 + Integer.BYTES;
-        switch (bytes[from]) {
+        return switch (bytes[from]) {
             case 'A' -> skipArray(bytes, body, valueEnd, depth + 1);
             case 'F' -> skipTable(bytes, body, valueEnd, depth + 1);
-            default -> { /* scalar */ }
-        }
-        return valueEnd;
+            case 'c', 'C', 'k' -> true;
+            default -> false;
+        };
     }
 
-    private static void skipTable(byte[] bytes, int from, int end, int depth) {
+    private static boolean skipTable(byte[] bytes, int from, int end, int depth) {
         checkDepth(depth);
+        boolean qpidTypes = false;
         int at = from;
         while (at < end) {
             int nameEnd = shortStringEnd(bytes, at, end);
             if (!Utf8.isValid(bytes, at + 1, nameEnd)) {
                 throw badName();
             }
-            at = skipValue(bytes, nameEnd, end, depth);
+            at = valueEnd(bytes, nameEnd, end);
+            qpidTypes |= skipValue(bytes, nameEnd, at, depth);
         }
+        return qpidTypes;
     }
 
-    private static void skipArray(byte[] bytes, int from, int end, int depth) {
+    private static boolean skipArray(byte[] bytes, int from, int end, int depth) {
         checkDepth(depth);
+        boolean qpidTypes = false;
         int at = from;
         while (at < end) {
-            at = skipValue(bytes, at, end, depth);
+            int valueEnd = valueEnd(bytes, at, end);
+            qpidTypes |= skipValue(bytes, at, valueEnd, depth);
+            at = valueEnd;
         }
+        return qpidTypes;
     }
 
     private static Map<String, Object> readTable(byte[] bytes, int from, int end, int depth) {
@@ -181,7 +189,8 @@ public final class FieldTable {
             case 'd' -> Double.longBitsToDouble(longAt(bytes, at));
             case 'D' -> BigDecimal.valueOf(intAt(bytes, at + 1), bytes[at] & 0xFF);
             case 'T' -> new Timestamp(longAt(bytes, at));
-            case 'S' -> {
+            case 'k' -> String.valueOf((char) (bytes[at] & 0xFF));
+            case 'S', 'c', 'C' -> {
                 String text = Utf8.decode(bytes, at + Integer.BYTES, end);
                 yield text != null ? text : new LongString(Arrays.copyOfRange(bytes, at + Integer.BYTES, end));
             }
@@ -197,12 +206,12 @@ public final class FieldTable {
     private static int fixedSize(byte type) {
         return switch (type) {
             case 'V' -> 0;
-            case 't', 'b', 'B' -> 1;
+            case 't', 'b', 'B', 'k' -> 1;
             case 's', 'u' -> 2;
             case 'I', 'i', 'f' -> 4;
             case 'D' -> 5;
             case 'l', 'L', 'd', 'T' -> 8;
-            case 'S', 'x', 'A', 'F' -> -1;
+            case 'S', 'c', 'C', 'x', 'A', 'F' -> -1;
             default -> throw unknownType(type);
         };
     }
