@@ -1,6 +1,9 @@
 package io.sluicemq.selector;
 
-/** [NOT] LIKE (§3.8.1.2): unknown if the property is absent. */
+/**
+ * [NOT] LIKE (§3.8.1.2): unknown if the property is absent. A value that is not a string matches no pattern, as in
+ * ActiveMQ, Artemis and Qpid Broker-J.
+ */
 record LikeExpression(IdentifierExpression identifier, boolean negated, LikePattern pattern)
         implements SelectorExpression {
 
