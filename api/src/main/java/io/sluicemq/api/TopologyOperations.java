@@ -48,6 +48,19 @@ public interface TopologyOperations {
      */
     void declareBoundQueue(QueueSpec spec, String exchange, String routingKey, Callback<QueueStatus> callback);
 
+    /** Returns a new holder of queue locks, which must be released before the session closes. */
+    QueueLocks newQueueLocks();
+
+    /** Exclusive use of queues that outlive their user. Other connections cannot lock, read, purge or delete them. */
+    interface QueueLocks {
+
+        /** Needs the permission to read. Fails with {@link BrokerError.Locked} if another connection has the lock. */
+        void lock(String queue, Callback<@Nullable Void> callback);
+
+        /** Releases all locks, including those still being acquired, then runs {@code done}. */
+        void release(Runnable done);
+    }
+
     /** Checks that a queue exists and is not locked by another connection. */
     void findQueue(String name, Callback<QueueStatus> callback);
 

@@ -92,6 +92,7 @@ public final class Queue implements QueueContext {
     private final SnapshotRef<QueueOptions> effectiveOptions;
 
     private final Object owner;
+    private Object lockHolder;
     private final Loop loop;
     private final QueueBrokerServices effects;
     private final QueueJournal journal;
@@ -249,6 +250,15 @@ public final class Queue implements QueueContext {
     @Override
     public WorkScheduler matching() {
         return effects.matching();
+    }
+
+    /** Returns who has temporary exclusive use, or null. Unlike the owner, it is confined to the queue's loop. */
+    public Object lockHolder() {
+        return lockHolder;
+    }
+
+    public void lockHolder(Object holder) {
+        lockHolder = holder;
     }
 
     /** Returns whether the queue is exclusive to another connection. */

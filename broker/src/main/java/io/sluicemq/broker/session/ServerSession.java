@@ -427,7 +427,7 @@ public final class ServerSession
     }
 
     /** Returns the queue, or fails the callback and returns null if it is missing or locked. */
-    private QueueProxy accessibleQueue(String name, Callback<?> callback) {
+    QueueProxy accessibleQueue(String name, Callback<?> callback) {
         context.loop.assertCurrent();
         QueueProxy proxy = host.table().queue(name);
         if (proxy == null) {
@@ -439,6 +439,18 @@ public final class ServerSession
             return null;
         }
         return proxy;
+    }
+
+    @Override
+    public QueueLocks newQueueLocks() {
+        return new QueueLockHolder(this, authorizer);
+    }
+
+    /** Returns the error if another connection has locked the queue, otherwise null. Call on the queue's loop. */
+    BrokerError checkLock(Queue queue) {
+        return !admin && queue.lockHolder() instanceof QueueLockHolder holder && !holder.belongsTo(this)
+                ? new BrokerError.Locked(queue.name(), host.name())
+                : null;
     }
 
     @Override
@@ -487,7 +499,8 @@ public final class ServerSession
             proxy.run(context.loop, () -> {
                 Queue queue = proxy.queue();
                 long messages = queue.ready();
-                BrokerError error = queue.removeIf(ifUnused, ifEmpty);
+                BrokerError locked = checkLock(queue);
+                BrokerError error = locked != null ? locked : queue.removeIf(ifUnused, ifEmpty);
                 if (error != null) {
                     response.failed(queue.loop(), error);
                 } else {
@@ -510,6 +523,8 @@ public final class ServerSession
                 Queue queue = proxy.queue();
                 if (queue.isRemoved()) {
                     response.failed(queue.loop(), host.noQueue(name));
+                } else if (checkLock(queue) instanceof BrokerError locked) {
+                    response.failed(queue.loop(), locked);
                 } else {
                     long messages = queue.purge();
                     proxy.whenDurable(CompletionParticipant.Command.PURGE, () -> response.done(queue.loop(), messages));
@@ -764,7 +779,8 @@ public final class ServerSession
         protocol.consumers++;
         proxy.run(context.loop, () -> {
             Queue queue = proxy.queue();
-            BrokerError error = queue.subscribe(consumer);
+            BrokerError locked = checkLock(queue);
+            BrokerError error = locked != null ? locked : queue.subscribe(consumer);
             if (error != null) {
                 queue.loop().send(context.loop, () -> {
                     removeConsumer(handle);
@@ -814,6 +830,8 @@ public final class ServerSession
             Queue queue = proxy.queue();
             if (queue.isRemoved()) {
                 response.failed(queue.loop(), host.noQueue(name));
+            } else if (checkLock(queue) instanceof BrokerError locked) {
+                response.failed(queue.loop(), locked);
             } else if (!settled && !admin && queue.unackedAtLimit(this) > 0) {
                 response.failed(queue.loop(), new BrokerError.LimitReached(
                         "unacknowledged messages", name, host.name(), queue.unackedAtLimit(this)));

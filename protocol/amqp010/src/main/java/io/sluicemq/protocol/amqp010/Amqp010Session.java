@@ -470,6 +470,7 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
             subscriptions.cancelAll();
             outgoing.release();
             dtx.close();
+            topology.releaseLocks();
         });
     }
 

@@ -35,6 +35,9 @@ final class Subscription extends CreditedConsumer {
 
     private int measuredBytes;
 
+    /** See {@link #acceptImplicitly}. */
+    private @Nullable Delivery lastInWindow;
+
     Subscription(Amqp010Session session, OutgoingTransfers outgoing, ConsumerSpec spec, boolean requiresAccept) {
         super(session.connection());
         this.session = session;
@@ -55,6 +58,25 @@ final class Subscription extends CreditedConsumer {
 
     boolean requiresAccept() {
         return requiresAccept;
+    }
+
+    /**
+     * Accepts a delivery that is being sent with accept-mode none. The one that fills the window stays unacknowledged
+     * until the window moves, because slow-consumer detection takes a consumer without such deliveries to be idle.
+     */
+    void acceptImplicitly(Delivery delivery) {
+        acceptLastInWindow();
+        lastInWindow = delivery;
+        if (!windowMode || messageCredit() > 1) {
+            acceptLastInWindow();
+        }
+    }
+
+    void acceptLastInWindow() {
+        if (lastInWindow != null) {
+            session.connection().settleLater(lastInWindow, Delivery.Outcome.ACCEPTED);
+            lastInWindow = null;
+        }
     }
 
     /** Sets the flow mode; returns false if that would change it while there is credit. */
@@ -89,6 +111,7 @@ final class Subscription extends CreditedConsumer {
     }
 
     private void clearCredit() {
+        acceptLastInWindow();
         windowMessages = 0;
         windowBytes = 0;
         measured = null;
@@ -102,6 +125,7 @@ final class Subscription extends CreditedConsumer {
     }
 
     void applyWindow() {
+        acceptLastInWindow();
         if (windowMode) {
             setCredit(available(windowMessages, usedMessages), available(windowBytes, usedBytes));
         }
@@ -137,6 +161,7 @@ final class Subscription extends CreditedConsumer {
 
     @Override
     protected void onCancelledByBroker(String reason) {
+        acceptLastInWindow();
         if (!session.topology().isDeleting(queue)) {
             endSession(ExecutionError.RESOURCE_DELETED, reason);
         }

@@ -6,6 +6,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.TopologyOperations.BindingStatus;
 import io.sluicemq.api.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.TopologyOperations.QueueLocks;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.TopologyOperations.QueueStatus;
 import io.sluicemq.base.LoopOwned;
@@ -33,11 +34,18 @@ final class TopologyCommands {
 
     private final Amqp010Session session;
     private final BrokerSession broker;
+    private final QueueLocks locks;
     private @Nullable String deleting;
 
     TopologyCommands(Amqp010Session session, BrokerSession broker) {
         this.session = session;
         this.broker = broker;
+        this.locks = broker.newQueueLocks();
+    }
+
+    void releaseLocks() {
+        session.commands().beginRequest();
+        locks.release(session.commands()::endRequest);
     }
 
     // ---- exchanges
@@ -57,7 +65,8 @@ final class TopologyCommands {
                 false,
                 arguments(command, ALTERNATE));
         if (mayDeclare(id, command, name, exchangeExists(name))) {
-            broker.declareExchange(spec, declaring(id, each -> each.equals("type") || spec.arguments().containsKey(each)));
+            Predicate<String> mustMatch = each -> each.equals("type") || spec.arguments().containsKey(each);
+            broker.declareExchange(spec, declaring(id, mustMatch, () -> session.complete(id)));
         }
     }
 
@@ -169,11 +178,23 @@ final class TopologyCommands {
         QueueSpec spec = new QueueSpec(name, command.has("durable"), exclusive, command.has("auto-delete"), arguments);
         if (mayDeclare(id, command, name, broker.addresses().queueExists(name))) {
             // Qpid JMS adds its consumer's no-local flag to every declaration.
-            broker.declareQueue(spec, declaring(id, each -> arguments.containsKey(each) && !each.equals(NO_LOCAL)));
+            Predicate<String> mustMatch = each -> arguments.containsKey(each) && !each.equals(NO_LOCAL);
+            Runnable done = command.has("exclusive") && !exclusive
+                    ? () -> locks.lock(name, completing(id))
+                    : () -> session.complete(id);
+            broker.declareQueue(spec, declaring(id, mustMatch, done));
         }
     }
 
     void deleteQueue(long id, Struct command) {
+        String name = command.text("queue");
+        broker.describeQueue(name, session.commands().request(
+                spec -> deleteQueue(id, command, spec.arguments().containsKey(DEAD_LETTER_EXCHANGE)),
+                _ -> deleteQueue(id, command, false)));
+    }
+
+    /** With {@code reroute}, a first attempt with if-empty checks the permission and conditions before messages move. */
+    private void deleteQueue(long id, Struct command, boolean reroute) {
         String name = command.text("queue");
         deleting = name;
         Runnable done = () -> {
@@ -184,11 +205,13 @@ final class TopologyCommands {
             // Qpid JMS deletes the queue of a temporary topic after that queue was auto-deleted.
             if (error instanceof BrokerError.NotFound && session.connection().handshake().isQpidJms()) {
                 done.run();
+            } else if (error instanceof BrokerError.NotEmpty && !command.has("if-empty")) {
+                new AlternateExchangeDrain(session, id, name, () -> deleteQueue(id, command, false)).nextBatch();
             } else {
                 session.fail(id, error);
             }
         });
-        broker.deleteQueue(name, command.has("if-unused"), command.has("if-empty"), callback);
+        broker.deleteQueue(name, command.has("if-unused"), reroute || command.has("if-empty"), callback);
     }
 
     /** Returns whether this session is deleting the queue, so that the end of its subscriptions is no error. */
@@ -244,11 +267,11 @@ final class TopologyCommands {
         return session.<T>request(id, _ -> session.complete(id));
     }
 
-    /** Like {@link #completing}, but tolerates an existing resource that differs in a property that need not match. */
-    private <T extends @Nullable Object> Callback<T> declaring(long id, Predicate<String> mustMatch) {
-        return session.commands().<T>request(_ -> session.complete(id), error -> {
+    /** Tolerates an existing resource that differs in a property that need not match. */
+    private <T extends @Nullable Object> Callback<T> declaring(long id, Predicate<String> mustMatch, Runnable done) {
+        return session.commands().<T>request(_ -> done.run(), error -> {
             if (error instanceof BrokerError.Inequivalent mismatch && !mustMatch.test(mismatch.property())) {
-                session.complete(id);
+                done.run();
             } else {
                 session.fail(id, error);
             }

@@ -44,6 +44,18 @@ class Amqp010SessionIT {
     }
 
     @Test
+    void shouldNeverRedeliverWithAcceptModeNone() {
+        consumer.send(StructType.MESSAGE_SUBSCRIBE.builder().set("queue", "q").set("accept-mode", 1));
+        consumer.flow("", 1, WirePeer.UNLIMITED);
+        complete(0, 0);
+        assertThat(consumer.bodies()).containsExactly("1", "2");
+        assertThat(broker.counters().unsettledMessages()).as("the transfer that fills the window").isEqualTo(1);
+        consumer.drop();
+        assertThat(broker.counters().unsettledMessages()).isZero();
+        assertThat(producer.consume("q")).containsExactly("3");
+    }
+
+    @Test
     void shouldNotSettleTransfersThatAreNotSentYet() {
         for (WirePeer peer : List.of(consumer, broker.connect())) {
             peer.consume("q");
@@ -91,6 +103,73 @@ class Amqp010SessionIT {
         consumer.send(StructType.MESSAGE_REJECT, 0, 0);
         assertThat(producer.consume("dead")).containsExactly("m");
         assertThat(producer.messages.getFirst().header().headers().get("x-first-death-queue")).isEqualTo("work");
+    }
+
+    private void fillQueueWithAlternate(String target, int messages, String body) {
+        producer.send(StructType.QUEUE_DECLARE
+                .builder()
+                .set("queue", "work")
+                .set("durable", true)
+                .set("alternate-exchange", "amq.fanout"));
+        producer.declare(target);
+        producer.bind(target, "amq.fanout");
+        for (int i = 0; i < messages; i++) {
+            producer.publish("", "work", true, body);
+        }
+    }
+
+    private static StructBuilder deleteWork() {
+        return StructType.QUEUE_DELETE.builder().set("queue", "work");
+    }
+
+    @Test
+    void shouldRouteADeletedQueuesMessagesToTheAlternateExchange() {
+        fillQueueWithAlternate("dead", 1500, "m");
+        assertError(406, deleteWork().set("if-empty", true));
+        consumer.subscribe("work", false);
+        assertError(406, deleteWork().set("if-unused", true));
+        assertThat(consumer.depth("dead")).isZero();
+
+        assertThat(consumer.isComplete(consumer.send(deleteWork()))).isTrue();
+
+        assertError(404, deleteWork());
+        assertThat(broker.crash().connect().depth("dead")).isEqualTo(1500);
+    }
+
+    @Test
+    void shouldDeleteAQueueThatIsBoundToItsOwnAlternateExchange() {
+        fillQueueWithAlternate("work", 3, "m");
+        assertThat(consumer.isComplete(consumer.send(deleteWork()))).isTrue();
+    }
+
+    @Test
+    void shouldDelayADeletionWhileTheAlternateIsFull() {
+        fillQueueWithAlternate("full", 1500, "x".repeat(1000));
+        long delete = consumer.send(deleteWork());
+        assertThat(consumer.isComplete(delete)).isFalse();
+
+        producer.send(StructType.MESSAGE_SUBSCRIBE.builder().set("queue", "full").set("accept-mode", 1));
+        producer.flow("", WirePeer.UNLIMITED, WirePeer.UNLIMITED);
+
+        assertThat(producer.bodies().size()).isEqualTo(1500);
+        assertThat(consumer.isComplete(delete)).isTrue();
+    }
+
+    @Test
+    void shouldLockADurableExclusiveQueueUntilItsSessionEnds() {
+        StructBuilder declare = StructType.QUEUE_DECLARE.builder().set("queue", "q").set("durable", true);
+        assertThat(producer.isComplete(producer.send(declare.set("exclusive", true)))).isTrue();
+        assertError(405, declare);
+        for (StructType type : List.of(StructType.MESSAGE_SUBSCRIBE, StructType.QUEUE_PURGE, StructType.QUEUE_DELETE)) {
+            assertError(405, type.builder().set("queue", "q"));
+        }
+        assertThat(consumer.depth("q")).isEqualTo(3);
+
+        producer.send(StructType.SESSION_DETACH.builder());
+        assertThat(consumer.isComplete(consumer.send(declare))).isTrue();
+        assertThat(consumer.consume("q")).hasSize(3);
+        consumer.drop();
+        assertThat(broker.connect().consume("q")).hasSize(3);
     }
 
     @Test

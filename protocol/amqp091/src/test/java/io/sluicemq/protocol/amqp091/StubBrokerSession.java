@@ -218,6 +218,11 @@ final class StubBrokerSession implements Broker, BrokerSession {
     }
 
     @Override
+    public QueueLocks newQueueLocks() {
+        throw new UnsupportedOperationException("AMQP 0-9-1 does not lock queues");
+    }
+
+    @Override
     public void findQueue(String name, Callback<QueueStatus> reply) {
         enqueue(new Find("queue", name), reply);
     }

@@ -1,0 +1,70 @@
+package io.sluicemq.interop.contract;
+
+import static org.apache.qpid.jms.Session.NO_ACKNOWLEDGE;
+import static org.apache.qpid.jms.Session.PRE_ACKNOWLEDGE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.broker.capacity.SlowConsumerPolicy;
+import io.sluicemq.interop.qpid.QpidClient;
+import io.sluicemq.server.AddressOptions;
+import io.sluicemq.server.SlowConsumerOptions;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.TimeUnit;
+import javax.jms.Connection;
+import javax.jms.JMSException;
+import javax.jms.MessageConsumer;
+import javax.jms.Session;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * Slow consumers in the two acknowledgement modes that only Qpid JMS 0-x has. Before AMQP 0-10, NO_ACKNOWLEDGE has no
+ * prefetch limit, so the backlog is in the client.
+ */
+class QpidAckModeSlowConsumerTest {
+
+    @AutoClose
+    private static final ContractBroker BROKER = new ContractBroker();
+
+    @ParameterizedTest
+    @CsvSource({
+        "0-8," + PRE_ACKNOWLEDGE,
+        "0-9," + PRE_ACKNOWLEDGE,
+        "0-91," + PRE_ACKNOWLEDGE,
+        "0-10," + PRE_ACKNOWLEDGE,
+        "0-10," + NO_ACKNOWLEDGE
+    })
+    void shouldDisconnectASlowSubscriber(String version, int mode) throws Exception {
+        BROKER.server().addressSettings(List.of());
+        Connection connection = QpidClient.openUrl(
+                "amqp://" + ContractBroker.USER + ":" + ContractBroker.PASSWORD + "@" + version + mode
+                        + "/?maxprefetch='2'&brokerlist='tcp://127.0.0.1:" + BROKER.server().amqpPort()
+                        + "?sasl_mechs='PLAIN''",
+                version);
+        BlockingQueue<JMSException> problems = QpidClient.problems(connection);
+        connection.start();
+        Session session = connection.createSession(false, mode);
+        MessageConsumer consumer = session.createConsumer(session.createTopic("BURL:topic://amq.topic/prices/"));
+        for (int i = 0; i < 20; i++) {
+            BROKER.admin().basicPublish("amq.topic", "prices", null, new byte[1]);
+        }
+        assertThat(consumer.receive(ContractFixture.TIMEOUT.toMillis())).isNotNull();
+
+        BROKER.server().addressSettings(List.of(AddressOptions.match("#")
+                .slowConsumer(SlowConsumerOptions.policy(SlowConsumerPolicy.DELETE)
+                        .messageCount(5)
+                        .checkPeriod(Duration.ofMillis(100)))));
+
+        JMSException error = problems.poll(ContractFixture.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        assertThat(error).hasMessageContaining("Consuming too slow.");
+        assertThat(error.getErrorCode()).isEqualTo("506");
+        try {
+            connection.close();
+        } catch (JMSException repeated) {
+            assertThat(repeated).hasStackTraceContaining("Consuming too slow.");
+        }
+    }
+}
