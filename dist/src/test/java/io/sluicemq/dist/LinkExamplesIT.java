@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.file.Path;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -26,6 +27,7 @@ class LinkExamplesIT {
     }
 
     @Test
+    @Tag("extended")
     void shouldRunTheClusterExample() throws Exception {
         assertThat(run("cluster")).containsSubsequence("Kill a.", "unreachable", "Received 100 messages.");
     }
