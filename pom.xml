@@ -88,6 +88,7 @@
     <amqp-client.version>5.38.0</amqp-client.version>
 
     <rabbitmq-amqp10-client.version>1.7.0</rabbitmq-amqp10-client.version>
+    <spotbugs-annotations.version>4.10.5</spotbugs-annotations.version>
     <junit.version>6.1.3</junit.version>
     <assertj.version>3.27.7</assertj.version>
     <awaitility.version>4.4.0</awaitility.version>
