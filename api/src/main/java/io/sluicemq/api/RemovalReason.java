@@ -19,6 +19,8 @@ public enum RemovalReason {
     RING,
     /** The queue's own selector did not match the message. */
     FILTERED,
+    /** A newer message with the same key replaced the message in a last-value queue. */
+    REPLACED,
     PURGED,
     QUEUE_DELETED,
     /** The message's journal record was quarantined. */

@@ -141,6 +141,7 @@ public final class EngineAdmin implements BrokerAdmin {
             named.put("removed." + reason.label(), counters.removals.get(reason));
         }
         named.put("redelivered", counters.redelivered);
+        named.put("duplicates", counters.duplicates);
         named.put("quarantined", counters.quarantined);
         named.put("xaBranches", counters.xaBranches);
         named.put("xaPrepared", counters.xaPrepared);

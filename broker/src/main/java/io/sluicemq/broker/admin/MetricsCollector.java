@@ -194,8 +194,10 @@ final class MetricsCollector {
             confirmNanos = confirmNanos == null ? each.confirmNanos() : confirmNanos.plus(each.confirmNanos());
             blockedNanos = blockedNanos == null ? each.blockedNanos() : blockedNanos.plus(each.blockedNanos());
         }
+        Map<String, Long> named = EngineAdmin.countersByName(counters);
+        named.put("duplicateIdBytes", contexts[0].duplicateIds.sizeBytes());
         return new MetricsSnapshot(
-                EngineAdmin.countersByName(counters), contexts[0].memory.budget().budgetBytes(),
+                named, contexts[0].memory.budget().budgetBytes(),
                 contexts[0].memory.budget().transactionBytes().sum(),
                 topologyMemory.used(), topologyMemory.limit(),
                 sessions[0].connectionMemory().used(), sessions[0].connectionMemory().limit(),

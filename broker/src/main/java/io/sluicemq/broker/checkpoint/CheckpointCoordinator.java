@@ -1,10 +1,12 @@
 package io.sluicemq.broker.checkpoint;
 
+import io.sluicemq.api.DuplicateId;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.journal.DuplicateIdStore;
 import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.XaRecord;
@@ -218,7 +220,18 @@ public final class CheckpointCoordinator {
 
     private void collect() {
         compaction.encode(home, this::append);
+        appendDuplicateIds();
         collectHosts(List.copyOf(hosts), 0);
+    }
+
+    private void appendDuplicateIds() {
+        List<DuplicateId> all = contexts[0].duplicateIds.durableIds();
+        int perChunk = CHUNK_BYTES / DuplicateIdStore.ENCODED_BYTES;
+        for (int from = 0; from < all.size(); from += perChunk) {
+            ByteBuffer chunk = chunk(1 + CHUNK_BYTES).put(CheckpointChunkType.DUPLICATE_IDS);
+            all.subList(from, Math.min(all.size(), from + perChunk)).forEach(id -> DuplicateIdStore.encode(chunk, id));
+            append(chunk.flip());
+        }
     }
 
     private void append(ByteBuffer chunk) {

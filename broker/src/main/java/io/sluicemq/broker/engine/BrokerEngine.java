@@ -30,6 +30,7 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.DuplicateIdStore;
 import io.sluicemq.broker.link.InDoubtQuery;
 import io.sluicemq.broker.link.LinkQueueRegistry;
 import io.sluicemq.broker.memory.MemoryBudget;
@@ -91,6 +92,7 @@ public final class BrokerEngine implements LinkBroker {
             BrokerConfig config, List<? extends Loop> loops, RecoveredBrokerState store,
             Consumer<JournalState> stateListener) {
         MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), loops.get(0));
+        DuplicateIdStore duplicateIds = new DuplicateIdStore(config.memoryBudgetBytes());
         this.brokerId = brokerId(store == null ? UUID.randomUUID() : store.journal().id());
         this.contexts = new LoopContext[loops.size()];
         this.sessions = new SessionRegistry[loops.size()];
@@ -101,7 +103,7 @@ public final class BrokerEngine implements LinkBroker {
                 throw new IllegalArgumentException(
                         "event loop at position " + i + " has index " + loops.get(i).index());
             }
-            contexts[i] = new LoopContext(loops.get(i), contexts.length, memory, config.participant());
+            contexts[i] = new LoopContext(loops.get(i), contexts.length, memory, duplicateIds, config.participant());
             credits[i] = new CreditRegistry();
             sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions, connectionMemory);
         }
@@ -210,6 +212,7 @@ public final class BrokerEngine implements LinkBroker {
         Map<VirtualHost, List<QueueProxy>> queues = new LinkedHashMap<>();
         hosts.forEach((name, host) -> queues.put(host, host.topology().restore(store.recovery().of(name), accounts)));
         hosts.forEach((name, host) -> store.recovery().marks(name).forEach(host.streamMarks()::restore));
+        store.recovery().duplicateIds().forEach(contexts[0].duplicateIds::restore);
         CompactionHandler compaction = new CompactionHandler(contexts);
         checkpoints = new CheckpointCoordinator(contexts, hosts.values(), store.journal(), compaction);
         store.journal().start(compaction);

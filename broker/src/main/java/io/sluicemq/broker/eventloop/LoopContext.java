@@ -8,6 +8,7 @@ import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
 import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.DuplicateIdStore;
 import io.sluicemq.broker.memory.LoopMemoryTracker;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.metrics.LoopCounters;
@@ -32,6 +33,8 @@ public final class LoopContext {
     public final CrossLoopBackpressure crossLoop;
     public final PeriodicTaskScheduler periodicTasks;
     public final WorkScheduler matching;
+    /** Shared by all loops. */
+    public final DuplicateIdStore duplicateIds;
 
     /** This loop's queues of all virtual hosts, oldest first. */
     public final Set<Queue> queues = new LinkedHashSet<>();
@@ -43,7 +46,9 @@ public final class LoopContext {
     private BrokerJournal journal;
 
     /** @param participant may be null */
-    public LoopContext(Loop loop, int loops, MemoryBudget budget, CompletionParticipant participant) {
+    public LoopContext(Loop loop, int loops, MemoryBudget budget, DuplicateIdStore duplicateIds,
+            CompletionParticipant participant) {
+        this.duplicateIds = duplicateIds;
         this.loop = loop;
         this.metrics = new LoopMetrics(loop, counters);
         this.alarms = new ResourceAlarmMonitor(loop, metrics.events);

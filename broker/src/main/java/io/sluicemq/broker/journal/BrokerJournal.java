@@ -1,6 +1,7 @@
 package io.sluicemq.broker.journal;
 
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.DuplicateId;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFormat;
 import io.sluicemq.base.Loop;
@@ -426,6 +427,13 @@ public final class BrokerJournal implements JournalListener {
     /** Appends a topology change, buffering it if there is no capacity. */
     public void append(TopologyRecord record) {
         append(new EncodedRecord(JournalRecordType.TOPOLOGY, record.encode()));
+    }
+
+    /** Appends a duplicate ID, buffering it if there is no capacity. */
+    public void append(DuplicateId id) {
+        ByteBuffer payload = ByteBuffer.allocate(DuplicateIdStore.ENCODED_BYTES);
+        DuplicateIdStore.encode(payload, id);
+        append(new EncodedRecord(JournalRecordType.DUPLICATE_IDS, payload.flip()));
     }
 
     /** Appends a link record, buffering it if there is no capacity. */

@@ -22,6 +22,7 @@ public final class JournalRecordFormatter {
                 case JournalRecordType.PAGED -> "paged-out message, discarded on restart, " + message(payload);
                 case JournalRecordType.COMMIT -> "commit, " + commit(payload);
                 case JournalRecordType.QUEUE_UPDATE -> "queue update, " + updates(payload);
+                case JournalRecordType.DUPLICATE_IDS -> "duplicate ID";
                 case JournalRecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));
                 case JournalRecordType.LINK -> link(LinkRecord.decode(payload));
                 case JournalRecordType.XA -> "XA, " + XaRecord.decode(payload);

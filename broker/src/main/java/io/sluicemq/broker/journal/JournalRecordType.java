@@ -21,6 +21,8 @@ public final class JournalRecordType {
 
     /** An {@link XaRecord}. */
     public static final int XA = 10;
+    /** IDs of the {@link DuplicateIdStore} that are not in their messages' records. */
+    public static final int DUPLICATE_IDS = 12;
 
     private JournalRecordType() {}
 }

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.journal;
 
 import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.DuplicateId;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFormat;
 import java.nio.ByteBuffer;
@@ -24,6 +25,7 @@ import java.util.stream.IntStream;
  *
  *  flags      1: has extraKeys; 2: has deaths; 4: transient; 8: the header names a group; 16: has notBeforeMillis
  *             32: streamId (i64) and number (i64) precede the names; 64: a path follows the deaths
+ *             128: a {@linkplain DuplicateIdStore duplicate ID} directly precedes the names
  *  path       count(varint) node(text)*
  *  ttlMillis  -1: none
  *  names      format(text) exchange(text) routingKey(text)
@@ -57,6 +59,7 @@ public final class MessageRecord {
     private static final int DELAYED = 16;
     private static final int SEQUENCED = 32;
     private static final int FORWARDED = 64;
+    private static final int IDENTIFIED = 128;
 
     private static final int CLAIMED = 1;
     private static final int EXPIRATION = 2;
@@ -84,6 +87,9 @@ public final class MessageRecord {
     /** Returns the payload size in bytes. */
     public static int length(Message message, byte[] names, int queues) {
         int length = QUEUES_AT + Long.BYTES * queues + names.length + Integer.BYTES;
+        if (message.duplicateId() != null) {
+            length += DuplicateIdStore.ENCODED_BYTES;
+        }
         if (message.notBeforeMillis() != 0) {
             length += Long.BYTES;
         }
@@ -155,6 +161,7 @@ public final class MessageRecord {
         boolean deaths = !message.deaths().isEmpty();
         target.put((byte) ((extraKeys ? EXTRA_KEYS : 0) | (deaths ? DEATHS : 0)
                 | (sequence == null ? 0 : SEQUENCED)
+                | (message.duplicateId() == null ? 0 : IDENTIFIED)
                 | (message.path().isEmpty() ? 0 : FORWARDED) | (message.durable() ? 0 : TRANSIENT)
                 | (message.group() == null ? 0 : GROUPED)
                 | (message.notBeforeMillis() == 0 ? 0 : DELAYED)));
@@ -172,6 +179,9 @@ public final class MessageRecord {
         if (sequence != null) {
             NumberCodec.putLong(target, sequence.streamId());
             NumberCodec.putLong(target, sequence.number());
+        }
+        if (message.duplicateId() != null) {
+            DuplicateIdStore.encode(target, message.duplicateId());
         }
         target.put(names);
         if (extraKeys) {
@@ -296,7 +306,22 @@ public final class MessageRecord {
         return (p.get(p.position()) & SEQUENCED) != 0;
     }
 
+    /** The message's duplicate ID, or null. */
+    public static DuplicateId duplicateId(ByteBuffer p) throws MalformedRecordException {
+        return isIdentified(p)
+                ? DuplicateIdStore.decode(p.duplicate().position(p.position() + (int) duplicateIdAt(p)))
+                : null;
+    }
+
+    private static boolean isIdentified(ByteBuffer p) {
+        return (p.get(p.position()) & IDENTIFIED) != 0;
+    }
+
     private static long namesAt(ByteBuffer p) {
+        return duplicateIdAt(p) + (isIdentified(p) ? DuplicateIdStore.ENCODED_BYTES : 0);
+    }
+
+    private static long duplicateIdAt(ByteBuffer p) {
         return sequenceAt(p) + (isSequenced(p) ? StreamSequence.BYTES : 0);
     }
 
@@ -373,9 +398,6 @@ public final class MessageRecord {
     private static Message read(ByteBuffer p, Function<String, MessageFormat> formats) throws MalformedRecordException {
         check(p);
         int flags = p.get(p.position());
-        if ((flags & ~(EXTRA_KEYS | DEATHS | TRANSIENT | GROUPED | DELAYED | SEQUENCED | FORWARDED)) != 0) {
-            throw new MalformedRecordException("unknown message record flags " + (flags & 0xFF));
-        }
         int bodyBytes = bodyBytes(p);
         int priority = priority(p);
         long ttlMillis = ttlMillis(p);

@@ -3,7 +3,7 @@ package io.sluicemq.broker.journal;
 import io.sluicemq.api.Completion;
 import io.sluicemq.base.Loop;
 
-/** The completion of a publish that arrived over a link, through which the publish path serves its stream. */
+/** The completion of a publish that must be stored only once: it arrived over a link or has a duplicate ID. */
 public abstract class StreamCompletion extends Completion {
 
     protected StreamCompletion(Loop loop) {

@@ -48,6 +48,7 @@ public final class LoopCounters {
     public long droppedByPolicy;
     public long refusedByPolicy;
     public long droppedUnconfirmed;
+    public long duplicates;
     public long slowConsumers;
     public long slowConsumersFound;
     public long consumersDisconnected;
@@ -98,6 +99,7 @@ public final class LoopCounters {
         droppedByPolicy += other.droppedByPolicy;
         refusedByPolicy += other.refusedByPolicy;
         droppedUnconfirmed += other.droppedUnconfirmed;
+        duplicates += other.duplicates;
         slowConsumers += other.slowConsumers;
         slowConsumersFound += other.slowConsumersFound;
         consumersDisconnected += other.consumersDisconnected;

@@ -39,6 +39,7 @@ import io.sluicemq.broker.queue.dispatch.ConsumerTimeoutMonitor;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.dispatch.RedeliveryScheduler;
 import io.sluicemq.broker.queue.enqueue.EnqueueHandler;
+import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
 import io.sluicemq.broker.queue.enqueue.QueueLengthLimit;
 import io.sluicemq.broker.queue.enqueue.ScheduledDeliveryHandler;
@@ -114,6 +115,9 @@ public final class Queue implements QueueContext {
     private final EnqueueHandler enqueueHandler;
     private final PagedEntryMapper mapper;
     private final QueueExpiryTimer expiryTimer;
+    /** Null unless this is a last-value queue. */
+    private final LastValueIndex lastValues;
+
     private final ConsumerTimeoutMonitor consumerTimeouts = new ConsumerTimeoutMonitor(this);
     private final SlowConsumerDetector slowConsumers;
     private boolean removed;
@@ -181,8 +185,12 @@ public final class Queue implements QueueContext {
         this.overflow = new OverflowPolicyHandler(
                 this, new QueueLengthLimit(name, virtualHost, options), ready, pending, scheduled, dequeue,
                 dispatcher, slowConsumers);
+        this.lastValues = options.lastValueKey() == null
+                ? null
+                : new LastValueIndex(this, ready, dequeue, dispatcher, this::onReadCompleted);
         this.enqueueHandler = new EnqueueHandler(
-                this, ready, pending, scheduled, overflow, dequeue, dispatcher, expiry, consumers, throttle, rates);
+                this, ready, pending, scheduled, overflow, dequeue, dispatcher, expiry, consumers, throttle, rates,
+                lastValues);
         this.expiryTimer = new QueueExpiryTimer(this, consumers);
         account.gate().setDeadlockBreaker(deadLetters::releaseDeadLetterCapacity);
     }
@@ -298,6 +306,9 @@ public final class Queue implements QueueContext {
         dispatcher.enablePaging(pager);
         overflow.enablePaging(pager);
         enqueueHandler.enablePaging(pager);
+        if (lastValues != null) {
+            lastValues.enablePaging(pager);
+        }
     }
 
     /** Adds the recovered messages. Call before {@link #start}. */
@@ -314,6 +325,9 @@ public final class Queue implements QueueContext {
                 pending.onRecovered(index, messages.expiring(level));
                 account.addUnreserved(index.sizeBytes(), index.size());
                 pager.restore(level, index);
+                if (lastValues != null) {
+                    lastValues.scan(level, 0, ready.nextSequence(level));
+                }
             }
         }
         for (ScheduledMessage entry : messages.scheduled()) {
@@ -466,7 +480,8 @@ public final class Queue implements QueueContext {
     /** Returns the memory used by messages and indexes. A message shared with other queues counts in full. */
     public long memoryBytes() {
         return residentBytes() + unacked.residentBytes() + scheduled.memoryBytes()
-                + (pager == null ? 0 : pager.indexBytes());
+                + (pager == null ? 0 : pager.indexBytes())
+                + (lastValues == null ? 0 : lastValues.sizeBytes());
     }
 
     /** Returns the size of the presettled deliveries that have not reached their sockets. Visits every consumer. */
@@ -507,7 +522,17 @@ public final class Queue implements QueueContext {
         dequeue.releaseAccounts(message);
     }
 
+    @Override
+    public void onReady(int level, long sequence) {
+        if (lastValues != null) {
+            lastValues.scan(level, sequence, sequence + 1);
+        }
+    }
+
     private void onReadCompleted() {
+        if (lastValues != null) {
+            lastValues.resume();
+        }
         if (removed) {
             return;
         }
@@ -959,6 +984,9 @@ public final class Queue implements QueueContext {
     @Override
     public void onDemandChanged() {
         overflow.onLengthChanged();
+        if (lastValues != null) {
+            lastValues.onLengthChanged();
+        }
         if (links != null) {
             links.demand().onChanged();
         }

@@ -8,6 +8,7 @@ package io.sluicemq.broker.recovery;
  *  highest queue  = 5 (u8) id (i64)                           upper bound of all queue ids used
  *  link           = 8 (u8) link record                        a high-water mark, or numbered messages of a queue
  *  xa             = 16 (u8) XA record                         a branch, or messages that a queue holds for one
+ *  duplicate IDs  = 12 (u8) { id }                            recent IDs of durable messages, oldest first
  *  repair         = 32 (u8) record type (u8) payload          a correction by journal repair, replayed as a record
  * </pre>
  */
@@ -18,6 +19,7 @@ public final class CheckpointChunkType {
     public static final byte HIGHEST_QUEUE = 5;
     public static final byte LINK = 8;
     public static final byte XA = 16;
+    public static final byte DUPLICATE_IDS = 12;
     public static final byte REPAIR = 32;
 
     private CheckpointChunkType() {}

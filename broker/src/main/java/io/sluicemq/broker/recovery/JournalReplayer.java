@@ -1,8 +1,10 @@
 package io.sluicemq.broker.recovery;
 
+import io.sluicemq.api.DuplicateId;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
+import io.sluicemq.broker.journal.DuplicateIdStore;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
@@ -41,6 +43,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private final Long2LongHashMap bodyHeaders = new Long2LongHashMap(MISSING);
     private final Map<Long, LinkRecord.Mark> marks = new TreeMap<>();
     private final Map<Long, XaRecord.Branch> branches = new TreeMap<>();
+    private DuplicateIdStore duplicateIds = new DuplicateIdStore(Runtime.getRuntime().maxMemory());
     private long highestQueueId;
     /** The checkpoint's position, or 0 if there is none. */
     private long checkpoint;
@@ -68,6 +71,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                         topology(TopologyRecord.decode(record));
                     }
                 }
+                case CheckpointChunkType.DUPLICATE_IDS -> duplicateIds.restoreAll(chunk);
                 case CheckpointChunkType.MOVES -> {
                     while (chunk.hasRemaining()) {
                         moves.put(chunk.getLong(), chunk.getLong());
@@ -90,6 +94,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
         decode(position, () -> {
             switch (type) {
                 case JournalRecordType.MESSAGE -> message(position, payload);
+                case JournalRecordType.DUPLICATE_IDS -> duplicateIds.restoreAll(payload);
                 case JournalRecordType.BODY -> {
                     MessageRecord.check(payload);
                     bodyHeaders.put(position, MessageRecord.headerBytes(payload));
@@ -127,6 +132,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
 
     private void message(long position, ByteBuffer payload) throws MalformedRecordException {
         MessageRecord.check(payload);
+        duplicateIds.restore(MessageRecord.duplicateId(payload));
         StreamSequence sequence = MessageRecord.sequence(payload);
         if (sequence != null) {
             marks.computeIfPresent(sequence.streamId(), (id, mark) -> mark.raisedTo(sequence.number()));
@@ -246,6 +252,10 @@ public final class JournalReplayer implements JournalReplayVisitor {
         return branches.values().stream().filter(each -> each.host().equals(virtualHost)).toList();
     }
 
+    public List<DuplicateId> duplicateIds() {
+        return duplicateIds.durableIds();
+    }
+
     private RecoveredVirtualHost host(String name) {
         return hosts.computeIfAbsent(name, each -> new RecoveredVirtualHost());
     }
@@ -324,6 +334,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     /** Discards the replayed definitions after the engine has restored them, so that deleting one frees its memory. */
     public void clear() {
         branches.clear();
+        duplicateIds = new DuplicateIdStore(0);
         hosts.clear();
         queues.clear();
     }

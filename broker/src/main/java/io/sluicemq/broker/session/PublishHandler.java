@@ -11,6 +11,7 @@ import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
+import io.sluicemq.broker.duplicate.DuplicateDetector;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -33,8 +34,10 @@ final class PublishHandler {
 
     private final LoopContext context;
     private final AdmissionController admission;
+    private final DuplicateDetector duplicates;
 
-    PublishHandler(LoopContext context, AdmissionController admission) {
+    PublishHandler(LoopContext context, AdmissionController admission, String virtualHost) {
+        this.duplicates = new DuplicateDetector(context, virtualHost);
         this.context = context;
         this.admission = admission;
     }
@@ -96,8 +99,21 @@ final class PublishHandler {
         }
     }
 
-    /** Journals an admitted message if it is durable, then enqueues it. */
+    /** Stores an admitted message unless it is a duplicate. A link has its own sequence numbers. */
     private void proceed(
+            Message message, RoutingResult route, boolean[] reserved, Completion completion, Producer producer) {
+        if (message.duplicateId() == null) {
+            store(message, route, reserved, completion, producer);
+        } else if (route.size() == 0 || completion instanceof StreamCompletion) {
+            store(message.duplicateId(null), route, reserved, completion, producer);
+        } else if (duplicates.claim(message, route, reserved, completion) instanceof Completion claim) {
+            store(message, route, reserved, claim, producer);
+            claim.seal();
+        }
+    }
+
+    /** Journals a message if it is durable, then enqueues it. */
+    private void store(
             Message message, RoutingResult route, boolean[] reserved, Completion completion, Producer producer) {
         if (route.size() > 1) {
             message.share(new SharedMessageState(route.targets()));

@@ -122,7 +122,7 @@ public final class ServerSession
         this.admission = new AdmissionController(
                 context.loop, context.counters, context.memory, context.metrics.blockedProducers,
                 spec.name(), false);
-        this.publisher = new PublishHandler(context, admission);
+        this.publisher = new PublishHandler(context, admission, host.name());
         this.alarm = new SessionAlarmState(context, spec.listener());
         this.stallDetector = new OutputStallDetector(this, spec.listener());
         this.addresses = new SessionAddressOperations(

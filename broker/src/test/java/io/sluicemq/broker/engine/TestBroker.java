@@ -199,6 +199,11 @@ class TestBroker {
             return message.ttlMillis() == Message.NO_TTL ? null : Long.toString(message.ttlMillis());
         }
 
+        @Override
+        public Object selectorValue(Message message, String identifier) {
+            return identifier.equals("header") ? group(message) : null;
+        }
+
         /** The header is the name of the group. */
         @Override
         public String group(Message message) {

@@ -40,4 +40,7 @@ public interface QueueContext extends QueueEntryOwner {
 
     /** Tells the links to other brokers, if any, that an entry was assigned to its consumer. */
     void onDispatched(QueueEntry entry);
+
+    /** Tells the last-value index, if any, of a message that is requeued or is appended without its content. */
+    void onReady(int level, long sequence);
 }

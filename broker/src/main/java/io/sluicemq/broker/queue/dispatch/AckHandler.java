@@ -192,6 +192,7 @@ public final class AckHandler {
     }
 
     private void requeue(QueueEntry entry) {
+        queue.onReady(ready.level(entry), entry.sequence);
         if (!entry.message.hasContent() || ready.belongsInPagedIndex(entry)) {
             requeuePaged(entry);
             return;

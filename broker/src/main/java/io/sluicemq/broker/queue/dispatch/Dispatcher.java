@@ -54,6 +54,7 @@ public final class Dispatcher {
     private QueuePager pager;
     private boolean dispatching;
     private boolean dispatchAgain;
+    private boolean suspended;
     /** Whether consumers keep unused shared credit until the current page-in ends. */
     private boolean creditRetained;
 
@@ -88,6 +89,15 @@ public final class Dispatcher {
         scanner = new SelectorScanner(queue, this, ready, messages, mapper, groups);
     }
 
+    /** Suspends deliveries while ready messages may be obsolete. Call {@link #onReadCompleted} after resuming. */
+    public void suspend(boolean suspend) {
+        suspended = suspend;
+    }
+
+    public boolean isSuspended() {
+        return suspended;
+    }
+
     /** Delivers until there are no ready messages or no consumers with capacity. */
     public void dispatch() {
         queue.onDemandChanged();
@@ -96,7 +106,7 @@ public final class Dispatcher {
             dispatchAgain = true;
             return;
         }
-        if (dequeue.isDeadLetterBacklogFull()) {
+        if (suspended || dequeue.isDeadLetterBacklogFull()) {
             drains.check();
             return; // resumed when the dead-letter backlog shrinks
         }
@@ -105,7 +115,7 @@ public final class Dispatcher {
         try {
             do {
                 dispatchAgain = false;
-                while (dispatchOne()) {}
+                while (!suspended && dispatchOne()) {}
                 if (gets.isScanning()) {
                     serveGets();
                 }
@@ -302,6 +312,7 @@ public final class Dispatcher {
             Message message, int level, long position, int share, long expiresAt, boolean waited) {
         if (!consumers.hasFiltering() || groups.anyReady() && consumers.hasUnfiltered()
                 || waited && expiresAt <= loop.currentTimeMillis()
+                || queue.options().lastValueKey() != null
                 || dispatching || pager == null || dequeue.isDeadLetterBacklogFull()
                 || ready.resident() == 0 && !ready.hasPaged(level)) {
             return false;
@@ -354,6 +365,7 @@ public final class Dispatcher {
 
     boolean canTake(QueueConsumer consumer) {
         return (gets.isNext(consumer) || consumer.canTake() && consumers.isEligible(consumer))
+                && !suspended
                 && !dequeue.isDeadLetterBacklogFull();
     }
 
@@ -474,7 +486,7 @@ public final class Dispatcher {
         if (queue.isRemoved()) {
             return true;
         }
-        if (dispatching) {
+        if (dispatching || suspended) {
             return false; // checked again when dispatch ends
         }
         if (ready.size() == 0 || !consumer.hasDemand() || !consumers.isEligible(consumer)

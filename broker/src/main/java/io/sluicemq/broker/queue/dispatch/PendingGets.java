@@ -66,7 +66,7 @@ final class PendingGets {
     void serve() {
         while (!gets.isEmpty()) {
             boolean removed = queue.isRemoved();
-            if (!removed && dequeue.isDeadLetterBacklogFull()) {
+            if (!removed && (dispatcher.isSuspended() || dequeue.isDeadLetterBacklogFull())) {
                 return; // resumed when the dead-letter backlog shrinks
             }
             QueueConsumer receiver = gets.peek().receiver;

@@ -43,13 +43,17 @@ public final class EnqueueHandler {
     private final QueueConsumers consumers;
     private final ProducerThrottle throttle;
     private final RateMeter rates;
+    /** Null unless this is a last-value queue. */
+    private final LastValueIndex lastValues;
+
     private final Loop loop;
     private QueuePager pager;
 
     public EnqueueHandler(
             QueueContext queue, ReadyMessages ready, PendingMessages pending, ScheduledDeliveryHandler scheduled,
             OverflowPolicyHandler overflow, DequeueHandler dequeue, Dispatcher dispatcher, ExpiryScheduler expiry,
-            QueueConsumers consumers, ProducerThrottle throttle, RateMeter rates) {
+            QueueConsumers consumers, ProducerThrottle throttle, RateMeter rates, LastValueIndex lastValues) {
+        this.lastValues = lastValues;
         this.queue = queue;
         this.options = queue.options();
         this.ready = ready;
@@ -178,6 +182,10 @@ public final class EnqueueHandler {
         }
         if (pager != null && pager.tryAppend(level, position, share, message, expiresAt)) {
             pending.onAdded(message.body().length, expiresAt);
+            if (lastValues != null) {
+                lastValues.onAppended(message, level, position);
+                dispatcher.readAhead(); // the last resident message may have been replaced
+            }
             if (expiresAt != QueueEntry.NEVER) {
                 expiry.trackPaged();
             }
@@ -191,6 +199,9 @@ public final class EnqueueHandler {
         entry.waited = waited;
         queue.memory().retain(message);
         pending.append(entry);
+        if (lastValues != null) {
+            lastValues.onAppended(message, level, position);
+        }
         dispatcher.dispatchNew();
         if (entry.isReady()) {
             entry.waited = true;

@@ -206,6 +206,9 @@ public final class OverflowPolicyHandler {
 
     /** Drops messages beyond the length limit, unless the overflow policy rejects publishes instead. */
     public void dropOverflow() {
+        if (dispatcher.isSuspended()) {
+            return; // obsolete messages are about to be removed
+        }
         if (limit.rejects()) {
             onLengthChanged(); // a scheduled message may have gone directly to a consumer
             return;

@@ -25,7 +25,6 @@ public enum ArgumentValidator {
             "expiryPolicy",
             "holdOnPublishEnabled",
             "lifetimePolicy",
-            "lvqKey",
             "maximumDeliveryAttempts",
             "maximumMessageTtl",
             "maximumQueueDepth*",

@@ -28,6 +28,7 @@ import java.util.function.Function;
  * x-max-priority             0 to 255                    highest distinct priority
  * x-single-active-consumer   boolean                     delivers to one consumer until it ends
  * x-delivery-limit           negative for unlimited      redeliveries before a message is dead-lettered
+ * x-last-value-key           header name                 keeps only the newest ready message for each value
  * x-queue-type               classic, quorum             quorum requires a durable queue
  * x-queue-mode               default, lazy               ignored; paging is automatic
  * x-queue-master-locator, x-queue-leader-locator, x-queue-version, x-ha-policy    ignored
@@ -38,6 +39,8 @@ import java.util.function.Function;
  * qpid.max_count, qpid.max_size                as x-max-length, x-max-length-bytes
  * qpid.policy_type           ring (drop-head), reject (reject-publish, default)
  * x-qpid-maximum-delivery-count                as x-delivery-limit, counting the last delivery; 0 for none
+ * qpid.last_value_queue_key, lvqKey            as x-last-value-key
+ * qpid.last_value_queue      0, 1                        as x-last-value-key with the header qpid.LVQ_key
  * qpid.group_header_key      header name                 groups messages by this header instead of their group ID
  * qpid.shared_msg_group      0, 1                        frees a group whenever it has no unacknowledged messages
  * no-local                   boolean                     drops messages published by the owning connection
@@ -72,7 +75,8 @@ public record QueueOptions(
         String noLocalIdentity,
         boolean deadLettersAtLeastOnce,
         String groupHeader,
-        boolean sharedGroups) {
+        boolean sharedGroups,
+        String lastValueKey) {
 
     /** The value of a numeric option that is not set. */
     public static final long NONE = -1;
@@ -107,7 +111,7 @@ public record QueueOptions(
                 effectiveDeliveryLimit(settings), quorum, settings.redelivery(),
                 noLocal, filter, noLocalIdentity,
                 deadLettersAtLeastOnce || inheritsTarget || !deadLetters() && settings.expiryAddress() != null,
-                groupHeader, sharedGroups);
+                groupHeader, sharedGroups, lastValueKey);
     }
 
     private long effectiveDeliveryLimit(DeadLetterSettings settings) {
@@ -289,7 +293,8 @@ public record QueueOptions(
                 in.identity("x-no-local"),
                 "at-least-once".equals(String.valueOf(spec.arguments().get("x-dead-letter-strategy"))),
                 in.text("qpid.group_header_key", null),
-                in.qpidFlag("qpid.shared_msg_group"));
+                in.qpidFlag("qpid.shared_msg_group"),
+                in.lastValueKey());
     }
 
     /** Checks a client's declaration. Recovery does not, because earlier versions stored any value. */
@@ -348,6 +353,11 @@ public record QueueOptions(
             } catch (IllegalArgumentException e) {
                 throw invalid(name, e.getMessage());
             }
+        }
+
+        String lastValueKey() throws InvalidQueueArgumentException {
+            String key = qpidFlag("qpid.last_value_queue") ? "qpid.LVQ_key" : null;
+            return text("x-last-value-key", text("qpid.last_value_queue_key", text("lvqKey", key)));
         }
 
         String identity(String name) throws InvalidQueueArgumentException {
@@ -414,6 +424,8 @@ public record QueueOptions(
                                     "x-qpid-priorities",
                                     "qpid.max_count",
                                     "qpid.max_size",
+                                    "qpid.last_value_queue",
+                                    "qpid.last_value_queue_key",
                                     "qpid.policy_type",
                                     "x-qpid-maximum-delivery-count",
                                     "qpid.group_header_key", "qpid.shared_msg_group", "x-qpid-description",

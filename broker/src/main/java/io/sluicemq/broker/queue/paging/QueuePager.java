@@ -235,6 +235,7 @@ public final class QueuePager implements PagedMessageExpiry {
                 entry.expiresAtMillis, null);
         ready.addPagedCount(1);
         charges.put(PagedIndex.position(entry.location), entry.charge);
+        queue.onReady(entry.level, ready.nextSequence(entry.level) - 1);
         updateMemoryUsage();
     }
 
@@ -681,16 +682,24 @@ public final class QueuePager implements PagedMessageExpiry {
             backOff();
             return;
         }
+        drop(level, sequence, RemovalReason.CORRUPT);
+    }
+
+    /** Drops any paged message without dead-lettering it. */
+    public void drop(int level, long sequence, RemovalReason reason) {
         List<RemovedPagedMessage> removed = new ArrayList<>(1);
         ready.paged(level).remove(sequence,
                 (location, share, headerBytes, bodyBytes, expires, message) -> removed
-                        .add(new RemovedPagedMessage(level, location, share, headerBytes, bodyBytes, expires, null,
-                                charges.take(PagedIndex.position(location)))));
-        RemovedPagedMessage corrupt = removed.getFirst();
+                        .add(new RemovedPagedMessage(level, location, share, headerBytes, bodyBytes, expires, message,
+                                message == null ? charges.take(PagedIndex.position(location)) : message.charge())));
+        RemovedPagedMessage entry = removed.getFirst();
         ready.addPagedCount(-1);
-        mapper.onRemoved(PagedIndex.position(corrupt.location), corrupt.bodyBytes, corrupt.expiresAtMillis);
-        dequeue.removePaged(RemovalReason.CORRUPT, corrupt.location, corrupt.share,
-                sizeBytes(corrupt.headerBytes, corrupt.bodyBytes), corrupt.charge);
+        mapper.onRemoved(key(level, sequence, entry.location), entry.bodyBytes, entry.expiresAtMillis);
+        dequeue.removePaged(
+                reason, entry.location, entry.share, sizeBytes(entry.headerBytes, entry.bodyBytes), entry.charge);
+        if (entry.message != null) {
+            queue.memory().release(entry.message);
+        }
         updateMemoryUsage();
     }
 

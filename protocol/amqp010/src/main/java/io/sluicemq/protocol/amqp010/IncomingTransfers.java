@@ -4,6 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.DuplicateId;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.XaId;
@@ -205,6 +206,7 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
         if (header.headers().get(NOT_VALID_BEFORE) instanceof Long time && time > loop().currentTimeMillis()) {
             message.notBefore(time);
         }
+        message.duplicateId(DuplicateId.ofHeader(header.headers().get(DuplicateId.HEADER)));
         return message.group(header.group());
     }
 

@@ -182,7 +182,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         if (!metadata.bccKeys().isEmpty()) {
             message.hiddenKeys(metadata.bccKeys());
         }
-        message.group(metadata.group()).notBefore(metadata.notBeforeMillis());
+        message.group(metadata.group()).notBefore(metadata.notBeforeMillis()).duplicateId(metadata.duplicateId());
         publish(message);
     }
 

@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp091;
 
+import io.sluicemq.api.DuplicateId;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
@@ -18,6 +19,7 @@ import java.util.List;
  * @param directReplyTo whether reply-to names the direct reply-to pseudo-queue
  * @param group the message group, or null
  * @param notBeforeMillis the delivery time in epoch milliseconds, or 0
+ * @param duplicateId the ID for duplicate detection, or null
  * @param error the reason to reject the message, or null if the properties are valid
  */
 record PublishMetadata(
@@ -30,6 +32,7 @@ record PublishMetadata(
         boolean directReplyTo,
         String group,
         long notBeforeMillis,
+        DuplicateId duplicateId,
         String error) {
 
     /** Values from here on are timestamps (2001-09-09) rather than a time-to-live (31 years). */
@@ -46,7 +49,8 @@ record PublishMetadata(
         try {
             return read(properties, user, qpidJms);
         } catch (InvalidPropertyException e) {
-            return new PublishMetadata(properties, null, 0, 0, List.of(), List.of(), false, null, 0, e.getMessage());
+            return new PublishMetadata(properties, null, 0, 0, List.of(), List.of(), false, null, 0, null,
+                    e.getMessage());
         }
     }
 
@@ -58,8 +62,10 @@ record PublishMetadata(
         List<String> ccKeys = List.of();
         List<String> bccKeys = List.of();
         BasicProperties forwarded = properties;
+        DuplicateId duplicateId = null;
         if (properties.has(BasicProperty.HEADERS)) {
             ccKeys = keys(properties, "CC");
+            duplicateId = DuplicateId.ofHeader(properties.header(DuplicateId.HEADER));
             if (properties.hasHeader(BCC)) {
                 bccKeys = keys(properties, BCC);
                 forwarded = properties.edit().removeHeader(BCC).build();
@@ -77,6 +83,7 @@ record PublishMetadata(
                 directReplyTo,
                 QpidProperties.group(properties),
                 qpidJms ? QpidProperties.notBeforeMillis(properties) : 0,
+                duplicateId,
                 null);
     }
 

@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp10.message;
 
+import io.sluicemq.api.DuplicateId;
 import io.sluicemq.api.Message;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -28,6 +29,7 @@ public final class Amqp10MessageParser {
     /** The JMS annotation for the destination type of {@code to}. */
     static final byte[] JMS_DESTINATION = ascii("x-opt-jms-dest");
 
+    private static final byte[] DUPLICATE_ID = ascii(DuplicateId.HEADER);
     private static final byte[] NO_BYTES = {};
 
     private final EncodedValueValidator validator = new EncodedValueValidator();
@@ -49,6 +51,7 @@ public final class Amqp10MessageParser {
     private int deliveryDelayAt;
     private int ccAt;
     private int destinationAt;
+    private boolean hasDuplicateId;
 
     static byte[] ascii(String text) {
         return text.getBytes(StandardCharsets.US_ASCII);
@@ -102,6 +105,7 @@ public final class Amqp10MessageParser {
         deliveryDelayAt = -1;
         ccAt = -1;
         destinationAt = -1;
+        hasDuplicateId = false;
         Arrays.fill(properties, -1);
         validator.begin(bytes, to);
     }
@@ -290,6 +294,7 @@ public final class Amqp10MessageParser {
             if (!Amqp10TypeCode.isString(EncodedValueReader.code(bytes, at))) {
                 throw new MalformedMessageException("key in application-properties is not a string");
             }
+            hasDuplicateId |= EncodedValueReader.isText(bytes, at, DUPLICATE_ID);
             at = validator.itemEnd(value, end);
         }
         validator.checkFilled(at, end);
@@ -427,6 +432,9 @@ public final class Amqp10MessageParser {
         }
         if (properties[MessageSectionCode.GROUP_ID] >= 0) {
             message.group(groupId());
+        }
+        if (hasDuplicateId) {
+            message.duplicateId(DuplicateId.ofHeader(message.headers().get(DuplicateId.HEADER)));
         }
         return message;
     }

@@ -1,0 +1,153 @@
+package io.sluicemq.broker.duplicate;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.DuplicateId;
+import io.sluicemq.api.Message;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.RecentIdCache;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.journal.StreamCompletion;
+import io.sluicemq.broker.journal.StreamSequence;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Detects the duplicates among one session's publishes. The check follows admission, so a publish that is blocked on a
+ * lost connection neither delays nor suppresses its resend.
+ */
+@LoopOwned
+public final class DuplicateDetector {
+    private final LoopContext context;
+    private final String virtualHost;
+
+    private String lastAddress;
+    private long lastAddressHash;
+
+    public DuplicateDetector(LoopContext context, String virtualHost) {
+        this.context = context;
+        this.virtualHost = virtualHost;
+    }
+
+    /** Removes the ID from a message that has one and reaches a queue, and restricts it to the message's address. */
+    public DuplicateId takeId(Message message, RoutingResult route) {
+        // A queue that is deleted and declared again starts without IDs.
+        long queueId = message.exchange().isEmpty() ? route.targets()[0].queue().id() : 0;
+        String address = virtualHost + '\0' + message.exchange() + '\0' + message.routingKey() + '\0' + queueId;
+        if (!address.equals(lastAddress)) {
+            lastAddress = address;
+            lastAddressHash = DuplicateId.of(address).high();
+        }
+        DuplicateId id = message.duplicateId().within(lastAddressHash);
+        message.duplicateId(null);
+        return id;
+    }
+
+    /**
+     * Claims the ID of an admitted message, or discards the message and releases its capacity.
+     *
+     * @param reserved whether capacity is reserved for each target; null if for none
+     * @param completion receives the result, which for a duplicate is that of the original; may be null
+     * @return the completion with which to store the message, and which the caller seals; null for a duplicate
+     */
+    public Completion claim(Message message, RoutingResult route, boolean[] reserved, Completion completion) {
+        DuplicateId id = takeId(message, route);
+        if (completion != null) {
+            completion.addPending();
+        }
+        CompletableFuture<Boolean> original = context.duplicateIds.cacheFor(id).claim(id);
+        if (original == null) {
+            return new FirstPublish(id, message, route, completion);
+        }
+        context.counters.duplicates++;
+        for (int i = 0; i < route.size(); i++) {
+            if (reserved != null && reserved[i]) {
+                route.targets()[i].queue().account().release(context.loop, message.sizeBytes(), 1);
+            }
+            if (message.charge() != null) {
+                message.charge().onRemoved(context.loop);
+            }
+        }
+        if (completion != null) {
+            var _ = original.thenAccept(
+                    stored -> context.loop.execute(() -> finish(completion, stored ? null : originalRejected())));
+        }
+        return null;
+    }
+
+    static BrokerError originalRejected() {
+        return new BrokerError.Unavailable("a concurrent publish with the same duplicate ID was rejected");
+    }
+
+    private void finish(Completion completion, BrokerError error) {
+        if (error == null) {
+            completion.succeed(context.loop);
+        } else {
+            completion.fail(context.loop, error);
+        }
+    }
+
+    /** Holds the claim until the message is durable and enqueued. */
+    private final class FirstPublish extends StreamCompletion {
+        private final DuplicateId id;
+        private final RecentIdCache<DuplicateId> cache;
+        private final Completion completion;
+        private final boolean durable;
+        /** Null once stored, so that waiting for the disk does not retain the content. */
+        private Message message;
+        /** A length limit rejects after the append, so the message's own record must not contain the ID. */
+        private boolean mayBeRejected;
+
+        FirstPublish(DuplicateId id, Message message, RoutingResult route, Completion completion) {
+            super(context.loop);
+            this.id = id;
+            this.cache = context.duplicateIds.cacheFor(id);
+            this.completion = completion;
+            this.durable = message.durable() && route.isJournaled();
+            for (QueueProxy target : route.targets()) {
+                mayBeRejected |= target.queue().options().rejectsOverflow();
+            }
+            this.message = message.duplicateId(mayBeRejected ? null : id);
+        }
+
+        @Override
+        public StreamSequence sequence() {
+            return null;
+        }
+
+        @Override
+        public boolean isPromised() {
+            return false;
+        }
+
+        @Override
+        public void onStored(int queues) {
+            message.duplicateId(null);
+            message = null;
+            if (!mayBeRejected) {
+                cache.add(id, durable); // in the task of the append, so that a checkpoint's barrier covers it
+            }
+        }
+
+        @Override
+        protected void complete(BrokerError error) {
+            if (mayBeRejected && error == null) {
+                cache.add(id, durable);
+                if (durable) {
+                    context.journal().append(id);
+                    context.whenDurable(() -> release(null));
+                    return;
+                }
+            }
+            release(error);
+        }
+
+        private void release(BrokerError error) {
+            cache.release(id, error == null);
+            if (completion != null) {
+                finish(completion, error);
+            }
+        }
+    }
+}

@@ -1,0 +1,216 @@
+package io.sluicemq.broker.queue.enqueue;
+
+import io.sluicemq.api.DuplicateId;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.RemovalReason;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.dispatch.Dispatcher;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.paging.QueuePager;
+import io.sluicemq.broker.queue.pending.DequeueHandler;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Keeps at most one ready message per key in a last-value queue. The index refers to messages by sequence number, so
+ * paging and compaction do not affect it, and it is not journaled.
+ *
+ * <p>A new message in memory is indexed at once. Recovered, requeued and other paged messages are scanned in batches,
+ * while dispatch is suspended. The entries of messages that have left are swept once they are the majority.
+ */
+@LoopOwned
+public final class LastValueIndex {
+    private static final int ENTRY_BYTES = 128;
+    private static final int BATCH = 256;
+
+    private record Value(int level, long sequence, long publishedMillis, long location) {
+        /** Sequence numbers order only the messages of one priority level. */
+        boolean isOlderThan(Value other) {
+            if (level == other.level) {
+                return sequence < other.sequence;
+            }
+            return publishedMillis == other.publishedMillis
+                    ? location < other.location
+                    : publishedMillis < other.publishedMillis;
+        }
+    }
+
+    /** The sequence numbers from {@code from}, inclusive, to {@code to}, exclusive. */
+    private record Range(int level, long from, long to) {}
+
+    private final QueueContext queue;
+    private final ReadyMessages ready;
+    private final DequeueHandler dequeue;
+    private final Dispatcher dispatcher;
+    private final Runnable onScanned;
+    private final ArrayDeque<Range> unscanned = new ArrayDeque<>(0);
+    /** Keys are hashed like duplicate IDs, so that every entry has the same size. */
+    private Map<DuplicateId, Value> values = new HashMap<>();
+
+    private QueuePager pager;
+    private boolean scanning;
+    private boolean sweepScheduled;
+
+    public LastValueIndex(
+            QueueContext queue, ReadyMessages ready, DequeueHandler dequeue, Dispatcher dispatcher, Runnable onScanned) {
+        this.queue = queue;
+        this.ready = ready;
+        this.dequeue = dequeue;
+        this.dispatcher = dispatcher;
+        this.onScanned = onScanned;
+    }
+
+    public void enablePaging(QueuePager messages) {
+        pager = messages;
+    }
+
+    public long sizeBytes() {
+        return (long) ENTRY_BYTES * values.size();
+    }
+
+    /** Indexes the message that was just appended to a level, and removes its predecessor. */
+    public void onAppended(Message message, int level, long location) {
+        index(message, level, ready.nextSequence(level) - 1, location, true);
+    }
+
+    /** Schedules the scan of a level's sequence numbers in {@code [from, to)}. */
+    public void scan(int level, long from, long to) {
+        Range last = unscanned.peekLast();
+        boolean adjacent = last != null && last.level == level && last.to == from;
+        unscanned.add(new Range(level, adjacent ? unscanned.removeLast().from : from, to));
+        dispatcher.suspend(true);
+        resume();
+    }
+
+    /** Continues the scan, unless reads are backing off after a failure. */
+    public void resume() {
+        if (!scanning && !unscanned.isEmpty() && (pager == null || pager.mayScan())) {
+            scanning = true;
+            queue.loop().execute(() -> new ScanBatch().start());
+        }
+    }
+
+    public void onLengthChanged() {
+        if (!sweepScheduled && values.size() > 2L * ready.size()) {
+            sweepScheduled = true;
+            queue.loop().execute(this::sweep);
+        }
+    }
+
+    private void sweep() {
+        sweepScheduled = false;
+        long before = sizeBytes();
+        values.values().removeIf(value -> !isReady(value));
+        values = new HashMap<>(values); // a hash table never shrinks
+        queue.memory().addIndexBytes(sizeBytes() - before);
+    }
+
+    private boolean isReady(Value value) {
+        return isPaged(value.level, value.sequence) || ready.find(value.level, value.sequence) != null;
+    }
+
+    private boolean isPaged(int level, long sequence) {
+        return ready.hasPaged(level) && ready.paged(level).contains(sequence);
+    }
+
+    private void index(Message message, int level, long sequence, long location, boolean newest) {
+        DuplicateId key = DuplicateId.ofHeader(message.format().selectorValue(message, queue.options().lastValueKey()));
+        Value value = new Value(level, sequence, message.publishedMillis(), location);
+        // A message that the queue's selector may still discard must not replace another.
+        if (key == null || !isReady(value) || queue.options().deferredCost(message) > 0) {
+            return;
+        }
+        Value other = values.put(key, value);
+        if (other == null) {
+            queue.memory().addIndexBytes(ENTRY_BYTES);
+        } else if ((other.level != level || other.sequence != sequence) && isReady(other)) {
+            if (newest || other.isOlderThan(value)) {
+                remove(other);
+            } else {
+                values.put(key, other);
+                remove(value);
+            }
+        }
+    }
+
+    private void remove(Value value) {
+        if (isPaged(value.level, value.sequence)) {
+            pager.drop(value.level, value.sequence, RemovalReason.REPLACED);
+        } else {
+            dequeue.discard(ready.find(value.level, value.sequence), RemovalReason.REPLACED);
+        }
+    }
+
+    /** Scans the start of the first unscanned range. */
+    private final class ScanBatch implements QueueJournal.MessageReadCallback {
+        private final Range range = unscanned.removeFirst();
+        private final int level = range.level;
+        private final long[] sequences = new long[(int) Math.min(BATCH, range.to - range.from)];
+        private final long[] positions = new long[sequences.length];
+        private final List<Message> messages = new ArrayList<>();
+        private long next = range.from;
+        private int count;
+
+        void start() {
+            long bytes = 0;
+            for (; next < range.from + sequences.length && (bytes == 0 || bytes < pager.scanBytes()); next++) {
+                PagedIndex paged = ready.paged(level);
+                if (!isPaged(level, next)) {
+                    if (ready.find(level, next) instanceof QueueEntry entry) {
+                        index(entry.message, level, next, entry.position, false);
+                    }
+                } else if (paged.location(next) == PagedIndex.IN_MEMORY) {
+                    index(paged.message(next), level, next, PagedIndex.IN_MEMORY, false);
+                } else {
+                    sequences[count] = next;
+                    positions[count++] = PagedIndex.position(paged.location(next));
+                    bytes += paged.bytesToRead(next, next);
+                }
+            }
+            if (count == 0) {
+                onComplete(0, null);
+            } else {
+                queue.journal().read(positions, count, bytes, this);
+            }
+        }
+
+        @Override
+        public void onMessage(Message message) {
+            messages.add(message);
+        }
+
+        @Override
+        public void onComplete(int read, IOException failure) {
+            for (int i = 0; i < read; i++) {
+                index(messages.get(i), level, sequences[i], positions[i], false);
+            }
+            if (read < count) {
+                next = sequences[read];
+                // A read also fails if the message was removed, or moved by compaction.
+                if (failure != null
+                        && isPaged(level, next)
+                        && PagedIndex.position(ready.paged(level).location(next)) == positions[read]) {
+                    pager.onReadFailed(level, next, failure);
+                }
+            }
+            if (next < range.to) {
+                unscanned.addFirst(new Range(level, next, range.to));
+            }
+            scanning = false;
+            if (unscanned.isEmpty()) {
+                dispatcher.suspend(false);
+                onScanned.run();
+            } else {
+                resume();
+            }
+        }
+    }
+}

@@ -1,0 +1,114 @@
+package io.sluicemq.broker.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.DuplicateId;
+import io.sluicemq.api.Message;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class DuplicateDetectionTest {
+    private JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2));
+    private TestClient client = broker.connect(1);
+
+    private void crash() {
+        broker = broker.crashAndReopen();
+        client = broker.connect(1);
+    }
+
+    private static Message message(String queue, String id) {
+        return TestBroker.persistent("", queue, id).duplicateId(DuplicateId.of(id));
+    }
+
+    private RecordingCallback<Void> publish(String id) {
+        return client.publishesConfirmed(message("q", id));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false,drop-head", "true,drop-head", "false,reject-publish", "true,reject-publish"})
+    void shouldRecoverExactlyTheIdsOfStoredMessages(boolean checkpoint, String overflow) {
+        client.declaresDurable("q", Map.of("x-max-length", 10, "x-overflow", overflow));
+        publish("consumed").result();
+        client.settles(client.gets("q"), Outcome.ACCEPTED);
+        publish("stored").result();
+        client.publishes(TestBroker.message("", "q", "transient").duplicateId(DuplicateId.of("transient")));
+        if (checkpoint) {
+            broker.checkpoint();
+        }
+        broker.pauseDisk();
+        publish("lost");
+        crash();
+
+        List.of("consumed", "stored", "transient", "lost", "lost").forEach(id -> publish(id).result());
+
+        assertThat(client.consumes("q", 0).texts()).containsExactly("stored", "transient", "lost");
+    }
+
+    @Test
+    void shouldConfirmADuplicateOnlyWhenTheOriginalIsDurable() {
+        client.declaresDurable("q", Map.of());
+        broker.pauseDisk();
+        broker.connect(0).publishes(message("q", "a"));
+        RecordingCallback<Void> resend = publish("a");
+        assertThat(resend.done).isFalse();
+
+        broker.resumeDisk();
+
+        resend.result();
+        assertThat(client.depth("q")).isOne();
+    }
+
+    @Test
+    void shouldAcceptTheResendOfARejectedMessage() {
+        client.declaresDurable("q", Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
+        publish("a").result();
+        broker.pauseDisk();
+        List<RecordingCallback<Void>> concurrent = List.of(publish("b"), publish("b"));
+        broker.resumeDisk();
+        concurrent.forEach(RecordingCallback::error);
+        publish("b").error();
+        client.settles(client.gets("q"), Outcome.ACCEPTED);
+        crash();
+
+        publish("b").result();
+
+        assertThat(client.consumes("q", 0).texts()).containsExactly("b");
+    }
+
+    @Test
+    void shouldReleaseTheCapacityOfADuplicate() {
+        client.declaresDurable("q", Map.of());
+        broker.engine.addressSettings(new AddressSettings(
+                List.of(new AddressSettings.Rule("q", null, 2L, AddressFullPolicy.FAIL, null, null, null, null))));
+        broker.settle();
+
+        List.of("a", "a", "a", "b").forEach(id -> publish(id).result());
+
+        assertThat(broker.queue("q").account().usedMessages()).isEqualTo(2);
+    }
+
+    @Test
+    void shouldSeparateQueuesAndProducers() {
+        client.declaresDurable("q", Map.of());
+        client.declaresDurable("other", Map.of());
+        publish("a");
+        client.publishes(message("other", "a"));
+        client.does(broker.queue("q")::remove);
+        client.declaresDurable("q", Map.of());
+        publish("a");
+        for (String producer : List.of("p1", "p2", "p1")) {
+            client.publishes(TestBroker.persistent("", "q", producer).duplicateId(DuplicateId.sequence(producer, 1)));
+        }
+
+        assertThat(client.depth("other")).isOne();
+        assertThat(client.consumes("q", 0).texts()).containsExactly("a", "p1", "p2");
+    }
+}
