@@ -42,7 +42,7 @@ import tools.jackson.databind.node.ObjectNode;
 @Command(
         name = "bench",
         sortOptions = false,
-        description = "Benchmark an AMQP 0-9-1 or 1.0 broker.",
+        description = "Benchmark an AMQP, Core or OpenWire broker.",
         footer = {
             "",
             "Prints one line per second, then a summary. Exits with 1 if a message was lost, duplicated or",
@@ -82,9 +82,17 @@ public final class BenchCommand implements Callable<Integer> {
     @Option(
             names = "--protocol",
             paramLabel = "NAME",
-            description = "amqp091 (RabbitMQ Java client) or amqp10 (Qpid JMS) (default: ${DEFAULT-VALUE}).",
+            description = "amqp091 (RabbitMQ Java client), amqp10 (Qpid JMS) or, with --client-libs, amqp010, core or"
+                    + " openwire (default: ${DEFAULT-VALUE}).",
             defaultValue = "amqp091")
     private BenchmarkProtocol protocol;
+
+    @Option(
+            names = "--client-libs",
+            paramLabel = "DIR",
+            description = "Directory with the JARs of qpid-client, artemis-jakarta-client or activemq-client, and"
+                    + " their dependencies.")
+    private Path clientLibraries;
 
     @Option(
             names = "--exchange-type",
@@ -256,7 +264,7 @@ public final class BenchCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws InterruptedException {
-        BenchmarkRunner bench = new BenchmarkRunner(plan(), factory == null ? protocol::open : factory);
+        BenchmarkRunner bench = new BenchmarkRunner(plan(), factory == null ? protocol.client(clientLibraries) : factory);
         PrintWriter out = spec.commandLine().getOut();
         PrintWriter err = spec.commandLine().getErr();
         PrintWriter progress = json ? err : out;
@@ -335,6 +343,12 @@ public final class BenchCommand implements Callable<Integer> {
 
     /** Validates the options; invalid values become a usage error (exit code 2). */
     BenchmarkConfig plan() {
+        if (protocol.isBundled() != (clientLibraries == null)) {
+            throw usage("--client-libs is required for --protocol amqp010, core and openwire, and only for these");
+        }
+        if (!protocol.isBundled() && !uri.matches("(?i)amqp://[^/]*(/(%2f)?)?")) {
+            throw usage("with --client-libs, --uri must be amqp://user:password@host:port (no TLS or virtual host)");
+        }
         if (flowSamples && !json) {
             throw usage("--flow-samples needs --json");
         }

@@ -101,7 +101,7 @@ class DuplicateDetectionTest {
         client.declaresDurable("other", Map.of());
         publish("a");
         client.publishes(message("other", "a"));
-        client.does(broker.queue("q")::remove);
+        client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)).result();
         client.declaresDurable("q", Map.of());
         publish("a");
         for (String producer : List.of("p1", "p2", "p1")) {

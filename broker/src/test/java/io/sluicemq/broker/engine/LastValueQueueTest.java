@@ -93,7 +93,7 @@ class LastValueQueueTest {
     @ValueSource(booleans = {false, true})
     void shouldReplacePagedAndRecoveredMessages(boolean durable) {
         client.declaresDurable("q", Map.of("x-last-value-key", "header"));
-        client.does(() -> broker.queue("q").pageLimits(-1, 20));
+        broker.queue("q").loop().execute(() -> broker.queue("q").pageLimits(-1, 20));
         Random random = new Random(1);
         LinkedHashMap<String, String> expected = new LinkedHashMap<>();
         for (int i = 0; i < 900; i++) {

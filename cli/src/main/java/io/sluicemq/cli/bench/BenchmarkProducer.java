@@ -58,7 +58,7 @@ final class BenchmarkProducer implements Runnable {
             for (long n = 0; !stopping; n++) {
                 long nanos = schedule == null ? 0 : awaitDue(schedule.dueNanos(n));
                 if ((confirms != null && !confirms.awaitCapacity()) || stopping) {
-                    return;
+                    break;
                 }
                 if (schedule == null) {
                     nanos = System.nanoTime();
@@ -73,6 +73,7 @@ final class BenchmarkProducer implements Runnable {
                     target = 0;
                 }
             }
+            sender.flush();
         } catch (IOException | ShutdownSignalException e) {
             if (!stopping) {
                 failure.report("producer " + index + " cannot publish: " + FirstFailureRecorder.reason(e), e);

@@ -1,8 +1,8 @@
 package io.sluicemq.cli.bench;
 
 import jakarta.jms.BytesMessage;
-import jakarta.jms.CompletionListener;
 import jakarta.jms.Connection;
+import jakarta.jms.ConnectionFactory;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.Destination;
 import jakarta.jms.JMSException;
@@ -11,26 +11,23 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageListener;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
-import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
-import org.apache.qpid.jms.JmsConnectionFactory;
 
 /**
- * Generates AMQP 1.0 load with asynchronous Qpid JMS sends. Callbacks run on library threads, serialized per session.
+ * Generates load with asynchronous JMS sends. Callbacks run on library threads, serialized per session.
  * Queues are declared over AMQP 0-9-1 on the same port if possible; otherwise the broker must auto-create them.
  */
 public final class JmsLoadClient implements LoadGeneratorClient {
 
-    private static final int MAX_PREFETCH = 32_767;
-
-    private static final int PORT = 5672;
-    private static final int TLS_PORT = 5671;
-
+    private final ClassLoader contextLoader = Thread.currentThread().getContextClassLoader();
+    private final BenchmarkProtocol protocol;
+    private final String[] login;
     private final BenchmarkConfig plan;
     private final FirstFailureRecorder failure;
-    private final JmsConnectionFactory factory;
+    private final ConnectionFactory factory;
     private final BenchmarkConnectionFactory connector;
     private final BenchmarkTopology topology;
     private final String prefix = String.format("sluicemq-bench-%08x", ThreadLocalRandom.current().nextInt());
@@ -40,7 +37,8 @@ public final class JmsLoadClient implements LoadGeneratorClient {
     private Connection forConsumers;
     private volatile boolean stopping;
 
-    public JmsLoadClient(BenchmarkConfig plan, FirstFailureRecorder failure) throws BenchmarkException {
+    JmsLoadClient(BenchmarkProtocol protocol, Path libraries, BenchmarkConfig plan, FirstFailureRecorder failure)
+            throws BenchmarkException {
         if (plan.exchangeKind() == BenchmarkExchangeType.FANOUT || plan.mandatory()
                 || plan.io() != ClientIoMode.SOCKET) {
             throw new BenchmarkException("--exchange-type fanout, --mandatory and --io require AMQP 0-9-1");
@@ -51,26 +49,15 @@ public final class JmsLoadClient implements LoadGeneratorClient {
         this.connector = new BenchmarkConnectionFactory(plan, new FirstFailureRecorder(() -> {
         }));
         this.topology = new BenchmarkTopology(plan);
-        String[] login = plan.uri().getUserInfo() == null
+        this.login = plan.uri().getUserInfo() == null
                 ? new String[] {"guest", "guest"}
                 : plan.uri().getUserInfo().split(":", 2);
-        int prefetch = plan.prefetch() == 0 ? MAX_PREFETCH : Math.min(MAX_PREFETCH, plan.prefetch());
-        boolean tls = plan.trust() != null;
-        int port = plan.uri().getPort() >= 0 ? plan.uri().getPort() : tls ? TLS_PORT : PORT;
-        this.factory = new JmsConnectionFactory(
-                login[0],
-                login.length == 2 ? login[1] : "",
-                (tls ? "amqps://" : "amqp://") + plan.uri().getHost() + ":" + port + "?jms.prefetchPolicy.all="
-                        + prefetch
-                        + "&jms.forceAsyncSend=" + (plan.confirmWindow() == 0)
-                        + "&jms.presettlePolicy.presettleConsumers=" + (plan.ackEvery() == 0));
-        if (tls) {
-            factory.setSslContext(plan.trust());
-        }
+        this.protocol = protocol;
+        this.factory = JmsClientLibrary.connectionFactory(protocol, plan, libraries);
     }
 
     private Connection connect(String owner) throws JMSException {
-        Connection connection = factory.createConnection();
+        Connection connection = factory.createConnection(login[0], login.length == 2 ? login[1] : "");
         connection.setExceptionListener(error -> {
             if (!stopping) {
                 failure.report("the connection of " + owner + " failed: " + FirstFailureRecorder.reason(error), error);
@@ -84,7 +71,7 @@ public final class JmsLoadClient implements LoadGeneratorClient {
     private Destination destination(Session session, int queue) throws JMSException {
         return plan.exchangeKind() == BenchmarkExchangeType.DIRECT
                 ? session.createQueue(control == null ? prefix + "-" + queue : topology.queue(queue))
-                : session.createTopic(prefix + ".news");
+                : session.createTopic((protocol == BenchmarkProtocol.AMQP010 ? "amq.topic/" : "") + prefix + ".news");
     }
 
     @Override
@@ -122,20 +109,7 @@ public final class JmsLoadClient implements LoadGeneratorClient {
                 producers[i].setDeliveryMode(plan.persistent() ? DeliveryMode.PERSISTENT : DeliveryMode.NON_PERSISTENT);
                 producers[i].setDisableMessageTimestamp(true);
             }
-            long[] tag = {0};
-            return (target, body) -> {
-                try {
-                    BytesMessage message = session.createBytesMessage();
-                    message.writeBytes(body);
-                    if (confirms == null) {
-                        producers[target].send(message);
-                    } else {
-                        producers[target].send(message, new ConfirmHandler(confirms, ++tag[0]));
-                    }
-                } catch (JMSException e) {
-                    throw new IOException(e);
-                }
-            };
+            return new JmsSender(protocol, session, producers, confirms, plan.confirmWindow());
         } catch (JMSException e) {
             throw new BenchmarkException("cannot set up producer " + producer + ": " + FirstFailureRecorder.reason(e),
                     e);
@@ -188,19 +162,7 @@ public final class JmsLoadClient implements LoadGeneratorClient {
             }
         }
         connector.close();
-    }
-
-    private record ConfirmHandler(ConfirmWindow confirms, long tag) implements CompletionListener {
-
-        @Override
-        public void onCompletion(Message message) {
-            confirms.ack(tag, false, System.nanoTime());
-        }
-
-        @Override
-        public void onException(Message message, Exception error) {
-            confirms.nack(tag, false, System.nanoTime());
-        }
+        Thread.currentThread().setContextClassLoader(contextLoader);
     }
 
     private final class DeliveryHandler implements MessageListener {

@@ -23,6 +23,9 @@ public interface LoadGeneratorClient extends AutoCloseable {
          * @param body reused by the caller as soon as this method returns
          */
         void send(int target, byte[] body) throws IOException;
+
+        /** Requests the outstanding confirms after the last send, if the client needs that. */
+        default void flush() throws IOException {}
     }
 
     /** Creates uniquely named queues for the run. */

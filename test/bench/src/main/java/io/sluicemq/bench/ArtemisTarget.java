@@ -1,5 +1,6 @@
 package io.sluicemq.bench;
 
+import io.sluicemq.cli.bench.BenchmarkProtocol;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
@@ -46,7 +47,8 @@ final class ArtemisTarget implements BenchmarkTarget {
 
     @Override
     public Optional<String> skipReason(BenchmarkScenario scenario) {
-        return Optional.empty();
+        return scenario.skipUnless(
+                BenchmarkProtocol.AMQP091, BenchmarkProtocol.AMQP10, BenchmarkProtocol.CORE, BenchmarkProtocol.OPENWIRE);
     }
 
     @Override
@@ -100,7 +102,7 @@ final class ArtemisTarget implements BenchmarkTarget {
     public BenchmarkMeasurement measure(ProcessSandbox sandbox, Instance running, BenchmarkScenario scenario,
             BenchmarkDuration timing)
             throws BenchmarkTargetException, InterruptedException {
-        return scenario.isAmqp10()
+        return scenario.protocol() != BenchmarkProtocol.AMQP091
                 ? LoadGeneratorProcess.measure(sandbox, running, scenario, timing)
                 : LoadGeneratorProcess.measure(sandbox, running, scenario, timing, home.resolve("lib"),
                         ArtemisLoadClient.class);

@@ -1,8 +1,11 @@
 package io.sluicemq.bench;
 
+import io.sluicemq.cli.bench.BenchmarkProtocol;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.stream.Collectors;
 
 /** The workloads of a broker comparison. */
@@ -77,13 +80,30 @@ enum BenchmarkScenario {
             1024,
             1,
             false,
-            "--protocol amqp10 --persistent --durable --confirm 500 --prefetch 500 --ack-every 50");
+            "--protocol amqp10 --persistent --durable --confirm 500 --prefetch 500 --ack-every 50"),
+    AMQP010_500("amqp010", false),
+    AMQP010_PERSISTENT_500("amqp010", true),
+    CORE_500("core", false),
+    CORE_PERSISTENT_500("core", true),
+    OPENWIRE_500("openwire", false),
+    OPENWIRE_PERSISTENT_500("openwire", true);
 
     private final String description;
     private final int size;
     private final int subscribers;
     private final boolean plainFlow;
     private final List<String> options;
+
+    BenchmarkScenario(String protocol, boolean persistent) {
+        this(
+                "JMS over " + protocol + ": 1 producer with up to 500 sends in flight, 1 consumer, 1 KiB "
+                        + (persistent ? "persistent" : "transient") + ", prefetch 500, an ack every 50",
+                1024,
+                1,
+                false,
+                "--protocol " + protocol + (persistent ? " --persistent --durable" : "")
+                        + " --confirm 500 --prefetch 500 --ack-every 50");
+    }
 
     BenchmarkScenario(String description, int size, int subscribers, boolean plainFlow, String options) {
         this.description = description;
@@ -133,12 +153,31 @@ enum BenchmarkScenario {
         return options.contains("--persistent");
     }
 
-    boolean isAmqp10() {
-        return options.contains("amqp10");
+    BenchmarkProtocol protocol() {
+        return options.getFirst().equals("--protocol")
+                ? BenchmarkProtocol.valueOf(options.get(1).toUpperCase(Locale.ROOT))
+                : BenchmarkProtocol.AMQP091;
+    }
+
+    /** Returns the reason to skip a peer that has only these protocols; empty if it can run the scenario. */
+    Optional<String> skipUnless(BenchmarkProtocol... supported) {
+        return List.of(supported).contains(protocol()) ? Optional.empty() : Optional.of("unsupported protocol");
+    }
+
+    /** The client library, unless {@code sluicemq bench} contains it. */
+    Optional<MavenLibraries> client() {
+        return switch (protocol()) {
+            case AMQP091, AMQP10 -> Optional.empty();
+            case AMQP010 -> Optional.of(MavenLibraries.QPID_CLIENT);
+            case CORE -> Optional.of(MavenLibraries.ARTEMIS_CLIENT);
+            case OPENWIRE -> Optional.of(MavenLibraries.ACTIVEMQ);
+        };
     }
 
     /** Arguments for {@code sluicemq bench}. */
     List<String> options() {
-        return options;
+        List<String> all = new ArrayList<>(options);
+        client().ifPresent(client -> all.add("--client-libs=" + client.directory()));
+        return all;
     }
 }

@@ -130,6 +130,11 @@ public final class BrokerComparison implements Callable<Integer> {
             if (served != null) {
                 return serve(peers.getFirst());
             }
+            for (MavenLibraries client : scenarios.stream().flatMap(each -> each.client().stream()).toList()) {
+                try (ProcessSandbox sandbox = sandbox()) {
+                    client.install(sandbox, checkout);
+                }
+            }
             compare(prepared(peers), scenarios);
             return failed ? CommandLine.ExitCode.SOFTWARE : CommandLine.ExitCode.OK;
         } catch (BenchmarkTargetException e) {
@@ -187,6 +192,7 @@ public final class BrokerComparison implements Callable<Integer> {
                 new RabbitMqClusterTarget(),
                 new BrokerJTarget(checkout),
                 new ArtemisTarget(checkout),
+                new ActiveMqTarget(checkout),
                 new TcpRelayTarget());
         List<BenchmarkTarget> chosen = new ArrayList<>();
         for (String name : names) {

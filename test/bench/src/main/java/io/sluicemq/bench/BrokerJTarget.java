@@ -1,5 +1,6 @@
 package io.sluicemq.bench;
 
+import io.sluicemq.cli.bench.BenchmarkProtocol;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -73,7 +74,7 @@ final class BrokerJTarget implements BenchmarkTarget {
 
     @Override
     public Optional<String> skipReason(BenchmarkScenario scenario) {
-        return Optional.empty();
+        return scenario.skipUnless(BenchmarkProtocol.AMQP091, BenchmarkProtocol.AMQP10, BenchmarkProtocol.AMQP010);
     }
 
     @Override

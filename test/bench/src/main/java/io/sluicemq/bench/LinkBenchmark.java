@@ -169,7 +169,7 @@ public final class LinkBenchmark implements Callable<Integer> {
             return;
         }
         try (ProcessSandbox sandbox = sandbox()) {
-            LinkedArtemis.install(sandbox, checkout);
+            LinkedArtemis.LIBRARIES.install(sandbox, checkout);
         }
         int portA = ProcessSandbox.freePort();
         int portB = ProcessSandbox.freePort();

@@ -20,7 +20,9 @@ final class LinkedArtemis implements LinkedNode {
     /** The federated queues, each named after its mode. */
     static final List<String> FEDERATION_MODES = List.of("amqp-default", "amqp-pull", "core-pull");
 
-    private static final Path LIBRARIES = BrokerDistribution.cache().resolve("artemis-" + VERSION + "-lib");
+    static final MavenLibraries LIBRARIES = new MavenLibraries("artemis-" + VERSION, List.of(
+            "org.apache.artemis:artemis-server:" + VERSION, "org.apache.artemis:artemis-amqp-protocol:" + VERSION));
+
     private static final String JMX = "-Dcom.sun.management.jmxremote.";
     private static final String JAVA = Path.of(System.getProperty("java.home"), "bin", "java").toString();
 
@@ -40,23 +42,11 @@ final class LinkedArtemis implements LinkedNode {
                 "--sun-misc-unsafe-memory-access=allow",
                 JMX + "host=127.0.0.1", JMX + "port=" + jmxPort, JMX + "authenticate=false", JMX + "ssl=false",
                 "-Djava.rmi.server.hostname=127.0.0.1",
-                "-Dnode=" + name, "-Dport=" + port, "-Dpeer.port=" + peerPort, "-cp", LIBRARIES + "/*",
+                "-Dnode=" + name, "-Dport=" + port, "-Dpeer.port=" + peerPort, "-cp", LIBRARIES.directory() + "/*",
                 "org.apache.activemq.artemis.core.server.embedded.Main", sandbox.directory().toString()));
         sandbox.awaitReady("artemis", process, LinkResults.TIMEOUT, () -> ArtemisTarget.responds(port));
         management = JMXConnectorFactory.connect(
                 new JMXServiceURL("service:jmx:rmi:///jndi/rmi://127.0.0.1:" + jmxPort + "/jmxrmi"));
-    }
-
-    /** Downloads the libraries unless they are cached. */
-    static void install(ProcessSandbox sandbox, Path checkout) throws Exception {
-        if (Files.isDirectory(LIBRARIES)) {
-            return;
-        }
-        Path staging = Files.createTempDirectory(Files.createDirectories(BrokerDistribution.cache()), "artemis-");
-        copyResource("artemis-pom.xml", sandbox.directory().resolve("pom.xml"));
-        BrokerDistribution.runDependencyGoal(sandbox, checkout, "copy-dependencies",
-                "-Dartemis.version=" + VERSION, "-DoutputDirectory=" + staging);
-        Files.move(staging, LIBRARIES);
     }
 
     private static void copyResource(String name, Path target) throws IOException {

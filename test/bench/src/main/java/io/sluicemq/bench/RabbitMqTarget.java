@@ -1,5 +1,6 @@
 package io.sluicemq.bench;
 
+import io.sluicemq.cli.bench.BenchmarkProtocol;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,9 +33,9 @@ final class RabbitMqTarget implements BenchmarkTarget {
 
     @Override
     public Optional<String> skipReason(BenchmarkScenario scenario) {
-        return scenario.isAmqp10()
+        return scenario.protocol() == BenchmarkProtocol.AMQP10
                 ? Optional.of("before version 4, AMQP 1.0 requires a plugin with different queue addresses")
-                : Optional.empty();
+                : scenario.skipUnless(BenchmarkProtocol.AMQP091);
     }
 
     @Override

@@ -174,7 +174,10 @@ final class OpenWireProducer extends ParkingProducer {
         while (next < targets.size()) {
             List<String> otherQueues = next == 0 && targets.size() > 1 ? otherQueues(targets) : List.of();
             Message message = toMessage(header, send.body(), targets.get(next), otherQueues, delayMillis);
-            if (connection.handshake().isFaultTolerant()) {
+            if (header.propertiesBytes() > 0) {
+                message.duplicateId(DuplicateId.ofHeader(header.property(DuplicateId.HEADER)));
+            }
+            if (message.duplicateId() == null && connection.handshake().isFaultTolerant()) {
                 message.duplicateId(DuplicateId.sequence(next == 0 ? globalId : globalId + "/" + next, header.sequence()));
             }
             publishOne(message, transaction, completion);
