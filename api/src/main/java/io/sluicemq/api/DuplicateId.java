@@ -65,6 +65,6 @@ public record DuplicateId(long scope, long high, long low) {
 
     /** Returns this ID restricted to the address with the given hash. */
     public DuplicateId within(long addressHash) {
-        return new DuplicateId(scope + (addressHash << 1), high, low);
+        return new DuplicateId((isSequence() ? high | 1 : 0) + (addressHash << 1), high, low);
     }
 }

@@ -30,8 +30,8 @@ public final class DuplicateDetector {
         this.virtualHost = virtualHost;
     }
 
-    /** Removes the ID from a message that has one and reaches a queue, and restricts it to the message's address. */
-    public DuplicateId takeId(Message message, RoutingResult route) {
+    /** Restricts the ID of a message that has just been routed to at least one queue to its address. */
+    public void scope(Message message, RoutingResult route) {
         // A queue that is deleted and declared again starts without IDs.
         long queueId = message.exchange().isEmpty() ? route.targets()[0].queue().id() : 0;
         String address = virtualHost + '\0' + message.exchange() + '\0' + message.routingKey() + '\0' + queueId;
@@ -39,9 +39,7 @@ public final class DuplicateDetector {
             lastAddress = address;
             lastAddressHash = DuplicateId.of(address).high();
         }
-        DuplicateId id = message.duplicateId().within(lastAddressHash);
-        message.duplicateId(null);
-        return id;
+        message.duplicateId(message.duplicateId().within(lastAddressHash));
     }
 
     /**
@@ -52,7 +50,7 @@ public final class DuplicateDetector {
      * @return the completion with which to store the message, and which the caller seals; null for a duplicate
      */
     public Completion claim(Message message, RoutingResult route, boolean[] reserved, Completion completion) {
-        DuplicateId id = takeId(message, route);
+        DuplicateId id = message.duplicateId();
         if (completion != null) {
             completion.addPending();
         }

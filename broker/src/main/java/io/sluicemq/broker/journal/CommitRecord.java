@@ -1,5 +1,6 @@
 package io.sluicemq.broker.journal;
 
+import io.sluicemq.api.DuplicateId;
 import io.sluicemq.api.Message;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -21,7 +22,7 @@ import java.util.function.Consumer;
  *  | [notBeforeMillis (i64)] |
  *  +- - - - - - - - - - - - -+
  *
- *  flags     1: notBeforeMillis is present
+ *  flags     1: notBeforeMillis is present; 2: a {@linkplain DuplicateIdStore duplicate ID} ends the entry
   *  updates   the payload of a {@link QueueUpdateRecord}
   * </pre>
  */
@@ -29,6 +30,7 @@ public final class CommitRecord {
 
     private static final int PUBLISH_BYTES = 36;
     private static final int DELAYED = 1;
+    private static final int IDENTIFIED = 2;
 
     private CommitRecord() {}
 
@@ -39,6 +41,7 @@ public final class CommitRecord {
      * @param ttlMillis the time to live, or {@link Message#NO_TTL}
      * @param notBeforeMillis the earliest delivery time, or 0
      * @param queueIds the target queues; must not be modified
+     * @param duplicateId may be null
      */
     public record Publish(
             long position,
@@ -48,14 +51,24 @@ public final class CommitRecord {
             long publishedMillis,
             long ttlMillis,
             long notBeforeMillis,
-            long[] queueIds) {}
+            long[] queueIds,
+            DuplicateId duplicateId) {
+
+        public Publish(
+                long position, int payloadBytes, int priority, int bodyBytes, long publishedMillis, long ttlMillis,
+                long notBeforeMillis, long[] queueIds) {
+            this(position, payloadBytes, priority, bodyBytes, publishedMillis, ttlMillis, notBeforeMillis, queueIds,
+                    null);
+        }
+    }
 
     /** Returns the payload size in bytes. */
     public static int length(List<Publish> publishes, QueueUpdateRecord updates) {
         long length = Integer.BYTES + (long) updates.length();
         for (Publish publish : publishes) {
             length += PUBLISH_BYTES + (long) Long.BYTES * publish.queueIds.length
-                    + (publish.notBeforeMillis == 0 ? 0 : Long.BYTES);
+                    + (publish.notBeforeMillis == 0 ? 0 : Long.BYTES)
+                    + (publish.duplicateId == null ? 0 : DuplicateIdStore.ENCODED_BYTES);
         }
         return Math.toIntExact(length);
     }
@@ -75,7 +88,8 @@ public final class CommitRecord {
             }
             NumberCodec.putLong(target, publish.position);
             NumberCodec.putInt(target, publish.payloadBytes);
-            target.put((byte) publish.priority).put((byte) (publish.notBeforeMillis == 0 ? 0 : DELAYED));
+            int flags = (publish.notBeforeMillis == 0 ? 0 : DELAYED) | (publish.duplicateId == null ? 0 : IDENTIFIED);
+            target.put((byte) publish.priority).put((byte) flags);
             NumberCodec.putShort(target, queues);
             NumberCodec.putInt(target, publish.bodyBytes);
             NumberCodec.putLong(target, publish.publishedMillis);
@@ -85,6 +99,9 @@ public final class CommitRecord {
             }
             if (publish.notBeforeMillis != 0) {
                 NumberCodec.putLong(target, publish.notBeforeMillis);
+            }
+            if (publish.duplicateId != null) {
+                DuplicateIdStore.encode(target, publish.duplicateId);
             }
         }
         updates.writeTo(target);
@@ -122,7 +139,7 @@ public final class CommitRecord {
         long ttlMillis = NumberCodec.readLong(in);
         if (position < 0
                 || (position & 7) != 0
-                || (flags & ~DELAYED) != 0
+                || (flags & ~(DELAYED | IDENTIFIED)) != 0
                 || bodyBytes < 0
                 || bodyBytes > payloadBytes
                 || ttlMillis < Message.NO_TTL) {
@@ -136,7 +153,8 @@ public final class CommitRecord {
         }
         long notBeforeMillis = (flags & DELAYED) == 0 ? 0 : NumberCodec.readLong(in);
         return new Publish(
-                position, payloadBytes, priority, bodyBytes, publishedMillis, ttlMillis, notBeforeMillis, queueIds);
+                position, payloadBytes, priority, bodyBytes, publishedMillis, ttlMillis, notBeforeMillis, queueIds,
+                (flags & IDENTIFIED) == 0 ? null : DuplicateIdStore.decode(in));
     }
 
     /** Receives the publishes of a transaction, then its queue updates. */

@@ -163,6 +163,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
 
         @Override
         public void published(CommitRecord.Publish publish) {
+            duplicateIds.restore(publish.duplicateId());
             int share = BrokerJournal.share(publish.payloadBytes(), publish.queueIds().length);
             // 0 if the body precedes the checkpoint and the commit follows it.
             int headerBytes = (int) Math.max(0, bodyHeaders.remove(publish.position()));

@@ -34,7 +34,7 @@ final class PublishHandler {
 
     private final LoopContext context;
     private final AdmissionController admission;
-    private final DuplicateDetector duplicates;
+    final DuplicateDetector duplicates;
 
     PublishHandler(LoopContext context, AdmissionController admission, String virtualHost) {
         this.duplicates = new DuplicateDetector(context, virtualHost);

@@ -645,6 +645,9 @@ public final class ServerSession
             lastRoute = lastRoute.forMessage(message, clientId);
             size = lastRoute.size();
         }
+        if (size > 0 && message.duplicateId() != null) {
+            publisher.duplicates.scope(message, lastRoute);
+        }
         if (size > 1) {
             budget.chargeFanOut(size);
         }

@@ -59,8 +59,16 @@ public final class AdmittedTransaction {
         if (commit) {
             request.transferCapacity(here.loop);
             publishes.forEach(publish -> publish.onCommitted(here));
+            publishes.stream().filter(publish -> publish.duplicateId != null).forEach(this::recordDuplicateId);
         } else {
             request.release(here.loop, null);
+        }
+    }
+
+    private void recordDuplicateId(PendingPublish publish) {
+        here.duplicateIds.cacheFor(publish.duplicateId).add(publish.duplicateId, publish.isJournaled());
+        if (publish.isJournaled()) {
+            here.journal().append(publish.duplicateId);
         }
     }
 }

@@ -19,6 +19,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.DeferralQueue;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.confirm.CompletionParticipant;
+import io.sluicemq.broker.duplicate.TransactionIds;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -446,6 +447,7 @@ public final class LocalTransaction implements Transaction {
         private final List<PendingSettlement> acks;
         private final Callback<Void> callback;
         private final Completion done;
+        private final TransactionIds ids = new TransactionIds(here, session.host().name());
         private int next;
         private boolean rejected;
 
@@ -459,12 +461,19 @@ public final class LocalTransaction implements Transaction {
                 @Override
                 protected void complete(BrokerError rejection) {
                     request.all.forEach(publish -> publish.onEnqueued(here.journal()));
+                    ids.release(true);
                     callback.onSuccess(null);
                 }
             };
         }
 
         void start() {
+            for (PendingPublish each : all) {
+                if (each.duplicateId != null && !ids.claim(
+                        each.duplicateId, each.isJournaled(), each.route.targets()[0].queue().name(), this::reject)) {
+                    return;
+                }
+            }
             here.notifyParticipant(CompletionParticipant.Command.COMMIT, done);
             if (all.stream().anyMatch(each -> each.route.mustPark(here.journalBackpressure, each.durable))) {
                 park();
@@ -501,6 +510,7 @@ public final class LocalTransaction implements Transaction {
         private void finish() {
             if (onAdmitted != null) {
                 request.buffer.onAbort(null);
+                ids.release(false); // a branch may stay prepared for long, and must not delay other producers
                 onAdmitted.accept(new AdmittedTransaction(
                         here, request, request.buffer, all, queue -> batches.get(queue).messages()));
                 return;
@@ -512,6 +522,7 @@ public final class LocalTransaction implements Transaction {
         /** Rolls back a commit that cannot be journaled. */
         private void reject(BrokerError error) {
             rejected = true;
+            ids.release(false);
             for (Map.Entry<QueueProxy, QueueBatch> each : batches.entrySet()) {
                 if (each.getKey().queue().options().rejectsOverflow()) {
                     List<CommittedMessage> messages = each.getValue().messages();
@@ -580,6 +591,7 @@ public final class LocalTransaction implements Transaction {
         }
 
         private void apply() {
+            ids.onCommitted();
             request.transferCapacity(here.loop);
             all.forEach(publish -> publish.onCommitted(here));
             for (int i = 0; i < request.targets().length; i++) {

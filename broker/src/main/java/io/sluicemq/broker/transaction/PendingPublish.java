@@ -1,5 +1,6 @@
 package io.sluicemq.broker.transaction;
 
+import io.sluicemq.api.DuplicateId;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageCapacityCharge;
 import io.sluicemq.broker.admission.AdmissionController;
@@ -26,6 +27,9 @@ final class PendingPublish implements CommittedMessage {
     RoutingResult route;
     private final Metadata metadata;
     final boolean durable;
+    /** The application's duplicate ID, or null. A client library never resends a committed transaction. */
+    final DuplicateId duplicateId;
+
     private Message message;
     private MessageCapacityCharge charge;
     private long bodyPosition = BrokerJournal.NONE;
@@ -35,7 +39,8 @@ final class PendingPublish implements CommittedMessage {
     private int pagedShare;
 
     PendingPublish(Message message, RoutingResult route, CapacityAccount exchange) {
-        this.message = message;
+        this.duplicateId = message.duplicateId() instanceof DuplicateId id && !id.isSequence() ? id : null;
+        this.message = message.duplicateId(null);
         this.metadata = Metadata.of(message);
         this.durable = message.durable();
         this.route = route;
@@ -134,7 +139,7 @@ final class PendingPublish implements CommittedMessage {
     CommitRecord.Publish toCommitEntry(long nowMillis) {
         return new CommitRecord.Publish(
                 bodyPosition, bodyRecordBytes, metadata.priority(), metadata.bodyBytes(), nowMillis,
-                metadata.ttlMillis(), metadata.notBeforeMillis(), route.journaledIds());
+                metadata.ttlMillis(), metadata.notBeforeMillis(), route.journaledIds(), duplicateId);
     }
 
     /** Call before the queues receive the message. */

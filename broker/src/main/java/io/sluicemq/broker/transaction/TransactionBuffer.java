@@ -23,6 +23,8 @@ final class TransactionBuffer {
     private static final int PAGED_BYTES = 180;
     /** Additional heap size for each target of a paged-out message. */
     private static final int TARGET_BYTES = 16;
+    /** Additional heap size of a duplicate ID and its claim. */
+    private static final int DUPLICATE_ID_BYTES = 160;
     /** Memory up to which a transaction is exempt from the shared limit, so that large ones cannot make it fail. */
     private static final long EXEMPT_BYTES = 256L << 10;
     /** A commit is applied in one loop iteration, so its work must be bounded however large the heap is. */
@@ -133,7 +135,8 @@ final class TransactionBuffer {
             if (fits) {
                 here.counters.pagedOut++;
                 here.counters.pagedOutBytes += bytes;
-                long remaining = PAGED_BYTES + (long) TARGET_BYTES * publish.route.size();
+                long remaining = PAGED_BYTES + (long) TARGET_BYTES * publish.route.size()
+                        + (publish.duplicateId == null ? 0 : DUPLICATE_ID_BYTES);
                 adjustMemory(remaining - publish.residentBytes(), -MemoryBudget.largePart(bytes));
             }
         }

@@ -111,4 +111,27 @@ class DuplicateDetectionTest {
         assertThat(client.depth("other")).isOne();
         assertThat(client.consumes("q", 0).texts()).containsExactly("a", "p1", "p2");
     }
+
+    private RecordingCallback<Void> commit(String... ids) {
+        return client.asks(reply -> {
+            var transaction = client.client.beginTransaction();
+            List.of(ids).forEach(id -> transaction.publish(message("q", id)));
+            transaction.commit(reply);
+        });
+    }
+
+    @Test
+    void shouldRejectAWholeCommitThatContainsADuplicate() {
+        client.declaresDurable("q", Map.of());
+        commit("a", "b").result();
+        assertThat(commit("c", "a").error().toString()).contains(DuplicateId.HEADER);
+        assertThat(commit("c", "c").error().toString()).contains(DuplicateId.HEADER);
+        commit("c").result();
+        crash();
+
+        commit("b").error();
+        publish("c").result();
+
+        assertThat(client.consumes("q", 0).texts()).containsExactly("a", "b", "c");
+    }
 }
