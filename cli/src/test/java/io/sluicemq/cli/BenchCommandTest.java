@@ -117,6 +117,9 @@ class BenchCommandTest {
                 "--queue-args nonsense",
                 "--pid me",
                 "--io pigeon",
+                "--protocol core",
+                "--client-libs lib",
+                "--protocol core --client-libs lib --uri amqps://localhost",
                 "--flow-samples",
                 "--no-such-option",
                 "surplus"

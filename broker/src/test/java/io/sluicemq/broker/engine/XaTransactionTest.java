@@ -4,6 +4,7 @@ import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.Delivery;
+import io.sluicemq.api.DuplicateId;
 import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.XaId;
@@ -367,5 +368,25 @@ class XaTransactionTest {
         assertThat(broker.queue("expiring").ready()).isOne();
         broker.advanceMillis(20);
         assertThat(broker.counters().queues()).isEqualTo(3);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true,XA_RBROLLBACK", "false,XA_OK"})
+    void shouldKeepTheDuplicateIdsOfCommittedBranchesOnly(boolean commit, Code resend) {
+        use(JournaledTestBroker.open(SETUP));
+        client.declaresDurable("a", Map.of());
+        prepareWithDuplicateId(Code.XA_OK);
+        expect(Code.XA_OK, done -> complete(commit, done));
+
+        use(broker.crashAndReopen());
+
+        prepareWithDuplicateId(resend);
+    }
+
+    private void prepareWithDuplicateId(Code expected) {
+        expect(Code.XA_OK, done -> xa.start(XID, StartMode.NEW, 0, done));
+        client.does(() -> xa.publish(XID, persistent("a", "x").duplicateId(DuplicateId.of("x")), null));
+        end();
+        expect(expected, done -> xa.prepare(XID, done));
     }
 }

@@ -65,7 +65,7 @@ final class JmsBridge {
     }
 
     private Class<?> counterpart(Class<?> type) throws ClassNotFoundException {
-        Class<?> api = type.getPackage().equals(Message.class.getPackage()) ? foreignApi : Message.class;
+        Class<?> api = Message.class.getPackage().equals(type.getPackage()) ? foreignApi : Message.class;
         return isJms(type) ? api.getClassLoader().loadClass(api.getPackageName() + "." + type.getSimpleName()) : type;
     }
 

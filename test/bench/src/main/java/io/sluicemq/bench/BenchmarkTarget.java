@@ -8,7 +8,7 @@ import java.util.concurrent.TimeoutException;
 
 /** A broker, or the TCP relay, that a benchmark can start on loopback. */
 sealed interface BenchmarkTarget permits SluiceMqTarget, SluiceMqClusterTarget, RabbitMqTarget,
-        RabbitMqClusterTarget, BrokerJTarget, ArtemisTarget, TcpRelayTarget {
+        RabbitMqClusterTarget, BrokerJTarget, ArtemisTarget, ActiveMqTarget, TcpRelayTarget {
 
     /** The heap limit for every JVM-based broker. */
     String HEAP = "-Xmx2g";

@@ -34,8 +34,8 @@ import picocli.CommandLine.Spec;
         footer = {
             "",
             "Peers: sluicemq (this checkout), sluicemq-limits (with address limits that are",
-            "never reached), rabbitmq (Debian's rabbitmq-server), broker-j and artemis (from",
-            "Maven Central, cached in ~/.cache/sluicemq-peers or $SLUICEMQ_PEERS), tcp-relay",
+            "never reached), rabbitmq (Debian's rabbitmq-server), broker-j, artemis and",
+            "activemq (cached in ~/.cache/sluicemq-peers or $SLUICEMQ_PEERS), tcp-relay",
             "(no broker; an upper bound), sluicemq-cluster and rabbitmq-cluster (three nodes;",
             "RabbitMQ 4.2 needs micromamba). Missing peers are installed automatically.",
             "Processes and temporary directories are cleaned up, even after Ctrl-C."

@@ -1,5 +1,6 @@
 package io.sluicemq.bench;
 
+import io.sluicemq.cli.bench.BenchmarkProtocol;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -26,7 +27,7 @@ final class RabbitMqClusterTarget implements BenchmarkTarget {
 
     @Override
     public Optional<String> skipReason(BenchmarkScenario scenario) {
-        return scenario.isPersistent() && !scenario.isAmqp10()
+        return scenario.isPersistent() && scenario.protocol() == BenchmarkProtocol.AMQP091
                 ? Optional.empty()
                 : Optional.of("only the persistent AMQP 0-9-1 scenarios can declare quorum queues");
     }
