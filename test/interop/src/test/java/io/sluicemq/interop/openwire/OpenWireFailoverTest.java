@@ -1,6 +1,7 @@
 package io.sluicemq.interop.openwire;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.interop.amqp10.DisconnectingProxy;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
@@ -9,6 +10,7 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Queue;
 import jakarta.jms.Session;
+import jakarta.jms.TransactionRolledBackException;
 import java.net.URI;
 import java.util.concurrent.Future;
 import org.apache.activemq.ActiveMQConnection;
@@ -30,7 +32,7 @@ class OpenWireFailoverTest extends OpenWireTestBase {
     void connectThroughProxy() throws Exception {
         proxy = DisconnectingProxy.to(lab.broker().host(), lab.broker().port());
         connection = connectTo("failover:(tcp://127.0.0.1:" + proxy.port() + ")?jms.clientID=" + lab.name("client")
-                + "&jms.consumerFailoverRedeliveryWaitPeriod=" + TIMEOUT_MILLIS);
+                + "&jms.redeliveryPolicy.initialRedeliveryDelay=0");
         lab.closing(proxy);
     }
 
@@ -55,7 +57,7 @@ class OpenWireFailoverTest extends OpenWireTestBase {
     }
 
     @Test
-    void shouldContinueATransactionAndRestoreTemporaryQueues() throws Exception {
+    void shouldRepeatATransactionAndRestoreTemporaryQueues() throws Exception {
         Session plain = session(connection);
         Queue in = plain.createQueue(lab.queue());
         Queue out = plain.createTemporaryQueue();
@@ -64,14 +66,18 @@ class OpenWireFailoverTest extends OpenWireTestBase {
         Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
         MessageConsumer consumer = session.createConsumer(in);
         expect(consumer, "1", "2");
-        send(session, out, "result");
+        send(session, out, "rolled back");
 
         proxy.disconnect();
 
         send(plain, in, "3");
         expect(consumer, "3");
-        session.commit();
+        // The client rolls back, redelivers locally, and then acknowledges with IDs from both connections.
+        assertThatThrownBy(session::commit).isInstanceOf(TransactionRolledBackException.class);
+        expect(consumer, "1", "2", "3");
         InteropFixture.until("restored", () -> !connection.isDeleted((ActiveMQDestination) out));
+        send(session, out, "result");
+        session.commit();
         send(plain, out, "marker");
         expect(results, "result", "marker");
         connection.close();
