@@ -16,6 +16,7 @@ import io.sluicemq.api.SaslStep;
 import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.Loop;
+import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.protocol.common.address.AddressResolver;
@@ -57,8 +58,12 @@ final class MinimalConnection extends ProtocolConnection implements MessageForma
 
     /** Starts a broker with two event loops, and connects on the given one. */
     static MinimalConnection connect(int loopIndex) {
+        return connect(loopIndex, AddressSettings.NONE);
+    }
+
+    static MinimalConnection connect(int loopIndex, AddressSettings addresses) {
         ManualLoopGroup loops = new ManualLoopGroup(2);
-        Broker broker = new BrokerEngine(new BrokerConfig(List.of("/"), 64 << 20), List.of(loops.get(0), loops.get(1)));
+        Broker broker = new BrokerEngine(new BrokerConfig(List.of("/"), 64 << 20).withAddressSettings(addresses), List.of(loops.get(0), loops.get(1)));
         ProtocolSettings settings = new ProtocolSettings(
                 "1", Set.of("/"), 1, 4096, Duration.ZERO, Duration.ofSeconds(10), MAX_MESSAGE_BYTES, 1, 1, true, _ -> null);
         ProtocolContext context = new ProtocolContext(broker, new SecretAuthenticator(), settings);

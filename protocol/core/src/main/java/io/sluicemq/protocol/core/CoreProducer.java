@@ -59,7 +59,7 @@ final class CoreProducer extends ParkingProducer {
     }
 
     /** Returns the same values as {@link BrokerSession#publish}. */
-    int send(Message message, Completion completion) {
+    int send(Message message, @Nullable Completion completion) {
         sentMessages++;
         lastMessageBytes = message.sizeBytes();
         int queues;
@@ -118,6 +118,11 @@ final class CoreProducer extends ParkingProducer {
         if (active) {
             loop().execute(this::grantIfPossible); // admission control may be in progress
         }
+    }
+
+    @Override
+    protected void onParkedDrained() {
+        loop().execute(session.sends::checkComplete);
     }
 
     boolean isIdle() {

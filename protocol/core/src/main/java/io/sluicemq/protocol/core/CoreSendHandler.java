@@ -177,11 +177,15 @@ final class CoreSendHandler implements BodyAssembler.Listener {
         checkComplete();
     }
 
-    private void checkComplete() {
-        if (onComplete instanceof Runnable done && (incompleteSends == 0 || !session.isOpen())) {
+    void checkComplete() {
+        if (onComplete instanceof Runnable done && (isComplete() || !session.isOpen())) {
             onComplete = null;
             done.run();
         }
+    }
+
+    private boolean isComplete() {
+        return incompleteSends == 0 && producers().stream().allMatch(producer -> producer.parkedMessages() == 0);
     }
 
     void release() {
@@ -222,7 +226,9 @@ final class CoreSendHandler implements BodyAssembler.Listener {
             Message message = connection.names().qualifyReplyTo(incoming).toMessage(
                     to.exchange(), Objects.requireNonNullElse(to.routingKey(), ""), connection.session(),
                     loop().currentTimeMillis());
-            int queues = producer.send(message, this);
+            // Tracking a send costs a task from the queue's event loop.
+            boolean tracked = call != CoreSession.NO_RESPONSE || message.durable() || session.confirmations.isEnabled();
+            int queues = producer.send(message, tracked ? this : null);
             if (queues < 0) {
                 failure = CoreError.of(producer.refusal(queues, message));
             }

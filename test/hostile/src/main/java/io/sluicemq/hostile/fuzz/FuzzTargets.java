@@ -17,6 +17,8 @@ import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
 import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
+import io.sluicemq.protocol.core.message.CoreDialect;
+import io.sluicemq.protocol.core.message.CoreMessageFormat;
 import io.sluicemq.protocol.openwire.message.OpenWireMessageFormat;
 import io.sluicemq.selector.InvalidSelectorException;
 import io.sluicemq.selector.SelectorCompiler;
@@ -40,6 +42,8 @@ final class FuzzTargets {
             new FuzzedAmqp091("amqp08", 0x01_01_08_00, "qpid"),
             new FuzzedAmqp010(),
             new FuzzedOpenWire(),
+            new FuzzedCore("artemis", CoreDialect.ARTEMIS),
+            new FuzzedCore("hornetq", CoreDialect.HORNETQ),
             new FuzzedAmqp10());
 
     private FuzzTargets() {}
@@ -59,6 +63,7 @@ final class FuzzTargets {
         }
         // These need no broker and run much faster.
         all.add(stored("codec-amqp091", PROTOCOLS.getFirst(), Amqp091MessageFormat.INSTANCE));
+        all.add(stored("codec-core", new FuzzedCore("artemis", CoreDialect.ARTEMIS), CoreMessageFormat.INSTANCE));
         all.add(stored("codec-amqp010", new FuzzedAmqp010(), Amqp010MessageFormat.INSTANCE));
         all.add(stored("codec-openwire", new FuzzedOpenWire(), OpenWireMessageFormat.INSTANCE));
         all.add(new FuzzTarget("codec-amqp10", new FuzzedAmqp10().messages(), FuzzTargets::parseSections));

@@ -1,0 +1,82 @@
+package io.sluicemq.protocol.common;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Message;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.address.PublishDestination;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Publishes and commits that stay blocked for longer than the client can wait. */
+class DeferredPublishTest {
+    private static final Duration DELAY = Duration.ofSeconds(20);
+
+    private final MinimalConnection client = MinimalConnection.connect(1, new AddressSettings(
+            List.of(new AddressSettings.Rule("#", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
+    private final List<Integer> confirmed = new ArrayList<>();
+
+    private void send(PublishDestination to, int number, boolean transacted) {
+        Message message = new Message(
+                client, to.exchange(), to.keyOf(null), List.of(), new byte[0], new byte[number], true, 4, Message.NO_TTL, null);
+        client.run(() -> {
+            Completion completion = new Completion(client.loop) {
+                @Override
+                protected void complete(BrokerError error) {
+                    confirmed.add(error == null ? number : -number);
+                }
+            };
+            if (transacted) {
+                BrokerSession.Transaction transaction = client.session().beginTransaction();
+                transaction.publish(message);
+                transaction.commit(Callback.then(completion::seal, error -> completion.fail(client.loop, error)));
+            } else {
+                client.session().publish(message, completion);
+                completion.seal();
+            }
+        });
+    }
+
+    private void advance(Duration time) {
+        client.loop.advance(time.toNanos());
+        client.loop.runAll();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false, false", "false, true", "true, false", "true, true"})
+    void shouldConfirmWithoutExceedingTheLimit(boolean topic, boolean transacted) {
+        JmsDestination destination = new JmsDestination("a", topic, false);
+        String queue = client.source(destination, null).queue();
+        PublishDestination to = client.result(callback -> client.addresses().resolve(destination, callback));
+        client.run(() -> client.session().deferBlockedPublishes(DELAY));
+        send(to, 1, transacted);
+        send(to, 2, transacted);
+        advance(DELAY.minusSeconds(1));
+        assertThat(confirmed).containsExactly(1);
+        advance(Duration.ofSeconds(2));
+        send(to, 3, transacted);
+        assertThat(confirmed).containsExactly(1, 2, 3);
+
+        advance(Duration.ofMinutes(10));
+        String deferral = "amq.deferred." + (topic ? "topic.a" : "queue.a");
+        assertThat(client.session().addresses().queueExists(deferral)).isTrue();
+        for (int number : confirmed) {
+            assertThat(client.ready(queue)).isOne();
+            Delivery delivery = client.result(callback -> client.session().get(queue, true, callback));
+            assertThat(delivery.message().body()).hasSize(number);
+            assertThat(delivery.message().deaths()).isEmpty();
+        }
+        advance(Duration.ofMinutes(10));
+        assertThat(client.session().addresses().queueExists(deferral)).isFalse();
+    }
+}

@@ -1,0 +1,104 @@
+package io.sluicemq.interop.core;
+
+import static io.sluicemq.interop.contract.CoreClient.call;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sluicemq.interop.contract.CoreClient;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import javax.transaction.xa.XAResource;
+import javax.transaction.xa.Xid;
+import org.apache.activemq.artemis.api.core.QueueConfiguration;
+import org.apache.activemq.artemis.api.core.RoutingType;
+import org.apache.activemq.artemis.api.core.client.ClientSession;
+import org.apache.activemq.artemis.core.transaction.impl.XidImpl;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** The Core API of both clients, without JMS. */
+class CoreApiTest extends CoreTestBase {
+    private Object coreSession(CoreClient client, boolean xa) throws Exception {
+        start("");
+        Object locator = call(client.factory(server.amqpPort(), Map.of()), "getServerLocator");
+        resources.add(() -> call(locator, "close"));
+        Object session = call(call(locator, "createSessionFactory"), "createSession", USER, USER, xa, !xa, !xa, false, 0);
+        call(session, "start");
+        return session;
+    }
+
+    private static void send(Object session, String address, String text) throws Exception {
+        Object message = call(session, "createMessage", true);
+        call(call(message, "getBodyBuffer"), "writeString", text);
+        call(call(session, "createProducer", address), "send", message);
+    }
+
+    /** Receives and acknowledges everything in a queue, as address and text. */
+    private static List<String> drain(Object session, String queue) throws Exception {
+        Object consumer = call(session, "createConsumer", queue);
+        List<String> all = new ArrayList<>();
+        while (call(consumer, "receiveImmediate") instanceof Object message) {
+            all.add(call(message, "getAddress") + " " + call(call(message, "getBodyBuffer"), "readString"));
+            call(message, "acknowledge");
+        }
+        call(consumer, "close");
+        return all;
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldRouteToEveryQueueOfAnAddress(CoreClient client) throws Exception {
+        Object session = coreSession(client, false);
+        call(session, "createQueue", "a", "a", true);
+        call(session, "createQueue", "a", "b", false);
+        call(session, "createQueue", "a", "none", "color = 'red'", true);
+        assertThatThrownBy(() -> call(session, "createQueue", "a", "b", false)).hasMessageContaining("already exists");
+        send(session, "a", "1");
+        send(session, "a", "2");
+        assertThat(drain(session, "a")).containsExactly("a 1", "a 2").isEqualTo(drain(session, "b"));
+        assertThat(drain(session, "none")).isEmpty();
+        call(session, "deleteQueue", "b");
+        assertThatThrownBy(() -> drain(session, "b")).hasMessageContaining("no queue 'b'");
+    }
+
+    @Test
+    void shouldAlternateBetweenAnycastQueues() throws Exception {
+        ClientSession session = (ClientSession) coreSession(CoreClient.ARTEMIS, false);
+        for (String name : List.of("x", "y")) {
+            session.createQueue(QueueConfiguration.of(name).setAddress("a").setRoutingType(RoutingType.ANYCAST));
+        }
+        for (String address : List.of("a", "a", "a::y")) {
+            send(session, address, "m");
+        }
+        assertThat(drain(session, "a::x")).hasSize(1);
+        assertThat(drain(session, "y")).hasSize(2);
+    }
+
+    @Test
+    void shouldNameUnsupportedFeatures() throws Exception {
+        ClientSession session = (ClientSession) coreSession(CoreClient.ARTEMIS, false);
+        assertThatThrownBy(() -> session.createQueue(QueueConfiguration.of("q").setNonDestructive(true))).hasMessageContaining("non-destructive");
+        assertThatThrownBy(() -> send(session, "activemq.management", "m")).hasMessageContaining("management messages");
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldCommitAndRollBackXaBranches(CoreClient client) throws Exception {
+        XAResource session = (XAResource) coreSession(client, true);
+        call(session, "createQueue", "q", "q", true);
+        Xid xid = new XidImpl(new byte[] {1}, 7, new byte[] {2, 3});
+        session.start(xid, XAResource.TMNOFLAGS);
+        send(session, "q", "1");
+        session.end(xid, XAResource.TMSUCCESS);
+        session.prepare(xid);
+        assertThat(drain(session, "q")).isEmpty();
+        session.commit(session.recover(XAResource.TMSTARTRSCAN)[0], false);
+        session.start(xid, XAResource.TMNOFLAGS);
+        assertThat(drain(session, "q")).containsExactly("q 1");
+        session.end(xid, XAResource.TMSUCCESS);
+        session.rollback(xid);
+        assertThat(drain(session, "q")).containsExactly("q 1");
+    }
+}

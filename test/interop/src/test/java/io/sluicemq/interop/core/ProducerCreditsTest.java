@@ -1,0 +1,185 @@
+package io.sluicemq.interop.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.sluicemq.broker.capacity.AddressState;
+import io.sluicemq.interop.contract.CoreClient;
+import jakarta.jms.Connection;
+import jakarta.jms.JMSException;
+import jakarta.jms.MessageConsumer;
+import jakarta.jms.MessageProducer;
+import jakarta.jms.Session;
+import jakarta.jms.Topic;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The example of the HornetQ User Guide, 17.2, "Producer flow control", with the HornetQ client. */
+class ProducerCreditsTest extends CoreTestBase {
+    private static final int LIMIT_BYTES = 100_000;
+    private static final int DEFAULT_WINDOW = 65_536;
+    private static final String NAME = "exampleQueue";
+
+    /** About 24 such messages fill the address. */
+    private static final String TEXT = "x".repeat(1900);
+
+    private void limit(String kind, String policy) throws IOException {
+        start("address-settings: [{match: jms.%s.%s, max-size-bytes: %d, address-full-policy: %s}]"
+                .formatted(kind, NAME, LIMIT_BYTES, policy));
+    }
+
+    private Connection producers(int window) throws Exception {
+        return connect(CoreClient.HORNETQ, Map.of("ProducerWindowSize", window));
+    }
+
+    private static Future<?> send(Connection connection, String kind, int messages, boolean transacted) {
+        FutureTask<Void> task = new FutureTask<>(() -> {
+            Session session = connection.createSession(transacted, Session.AUTO_ACKNOWLEDGE);
+            MessageProducer producer = session.createProducer(kind.equals("queue") ? session.createQueue(NAME) : session.createTopic(NAME));
+            for (int i = 0; i < messages; i++) {
+                producer.send(session.createTextMessage(i + TEXT));
+                if (transacted) {
+                    session.commit();
+                }
+            }
+            return null;
+        });
+        Thread.ofPlatform().daemon().start(task);
+        return task;
+    }
+
+    private List<MessageConsumer> consumers(String kind) throws Exception {
+        Session session = session(CoreClient.HORNETQ, Map.of());
+        if (kind.equals("queue")) {
+            return List.of(session.createConsumer(session.createQueue(NAME)));
+        }
+        Topic topic = session.createTopic(NAME);
+        return List.of(session.createConsumer(topic), session.createConsumer(topic), session.createSharedDurableConsumer(topic, "durable"));
+    }
+
+    private static void receiveInOrder(List<MessageConsumer> consumers, long messages) throws JMSException {
+        for (long i = 0; i < messages; i++) {
+            for (MessageConsumer consumer : consumers) {
+                assertThat(receive(consumer).replace(TEXT, "")).isEqualTo(Long.toString(i));
+            }
+        }
+    }
+
+    private void awaitBlocked() {
+        await().until(() -> server.addressStates().stream().anyMatch(address -> !address.waiting().isEmpty()));
+    }
+
+    private AddressState address(String name) {
+        return server.addressStates().stream().filter(each -> each.address().equals(name)).findAny().orElseThrow();
+    }
+
+    private void assertWithinLimit() {
+        assertThat(address(NAME).highestBytes()).isBetween(1L, (long) LIMIT_BYTES);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"queue, 10", "queue, 65536", "topic, 10", "topic, 65536"})
+    void shouldBlockAtTheLimit(String kind, int window) throws Exception {
+        limit(kind, "BLOCK");
+        List<MessageConsumer> consumers = consumers(kind);
+        Future<?> sending = send(producers(window), kind, 40, false);
+        awaitBlocked();
+        assertThat(sending).isNotDone();
+        receiveInOrder(consumers, 40);
+        sending.get();
+        assertWithinLimit();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"queue, 10", "queue, 65536", "topic, 10", "topic, 65536"})
+    void shouldPageWithoutBlocking(String kind, int window) throws Exception {
+        limit(kind, "PAGE");
+        List<MessageConsumer> consumers = consumers(kind);
+        send(producers(window), kind, 40, false).get();
+        receiveInOrder(consumers, 40);
+    }
+
+    @Test
+    void shouldKeepTheLimitWithFiftyProducers() throws Exception {
+        limit("queue", "BLOCK");
+        MessageConsumer consumer = consumers("queue").getFirst();
+        Connection connection = producers(DEFAULT_WINDOW);
+        List<Future<?>> senders = new ArrayList<>();
+        while (senders.size() < 50) {
+            senders.add(send(connection, "queue", 4, false));
+        }
+        awaitBlocked();
+        for (int i = 0; i < 200; i++) {
+            receive(consumer);
+        }
+        for (Future<?> sender : senders) {
+            sender.get();
+        }
+        assertWithinLimit();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = 20)
+    void shouldNotBeStarvedByIdleProducers(int idle) throws Exception {
+        limit("queue", "BLOCK");
+        List<MessageConsumer> consumers = consumers("queue");
+        Connection connection = producers(DEFAULT_WINDOW);
+        for (int i = 0; i < idle; i++) {
+            send(connection, "queue", 0, false).get();
+        }
+        send(connection, "queue", 20, false).get();
+        receiveInOrder(consumers, 20);
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldNotBeStarvedByAThousandIdleProducers() throws Exception {
+        shouldNotBeStarvedByIdleProducers(1000);
+    }
+
+    @Test
+    @Tag("extended")
+    @Timeout(240)
+    void shouldCompleteSendsThatWereBlockedForTwoMinutes() throws Exception {
+        start("address-settings: [{match: exampleQueue, max-size-bytes: 100000, address-full-policy: BLOCK}]");
+        List<MessageConsumer> queue = consumers("queue");
+        List<MessageConsumer> topic = consumers("topic");
+        Future<?> sending = send(producers(DEFAULT_WINDOW), "queue", 100, false);
+        Future<?> committing = send(producers(DEFAULT_WINDOW), "topic", 100, true);
+        awaitBlocked();
+        // The first 20 seconds end with the deferral; one send then waits for credit.
+        assertThatThrownBy(() -> sending.get(145, TimeUnit.SECONDS)).isInstanceOf(TimeoutException.class);
+        assertThat(committing).isNotDone();
+        receiveInOrder(queue, 100);
+        receiveInOrder(topic, 100);
+        sending.get();
+        committing.get();
+        assertWithinLimit();
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldRecoverDeferredMessages() throws Exception {
+        limit("queue", "BLOCK");
+        Connection connection = producers(-1);
+        send(connection, "queue", 40, false).get();
+        connection.close();
+        restart();
+        assertThat(address("amq.deferred.queue." + NAME).usedMessages()).isPositive();
+        receiveInOrder(consumers("queue"), 40);
+        assertWithinLimit();
+    }
+}
