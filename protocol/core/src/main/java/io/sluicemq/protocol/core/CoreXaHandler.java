@@ -40,6 +40,7 @@ final class CoreXaHandler {
 
     /** Handles a packet, or refuses it if it is not an XA packet. */
     void execute(byte type, PacketReader in) {
+        interrupted = null; // the transaction manager has regained control
         switch (type) {
             case PacketType.XA_START -> start(readId(in), XaSession.StartMode.NEW);
             case PacketType.XA_JOIN -> start(readId(in), XaSession.StartMode.JOIN);
@@ -76,7 +77,6 @@ final class CoreXaHandler {
     }
 
     private void start(XaId xid, XaSession.StartMode mode) {
-        interrupted = null;
         branches().start(xid, mode, TimeUnit.SECONDS.toMillis(timeoutSeconds), response());
     }
 
@@ -91,7 +91,6 @@ final class CoreXaHandler {
     /** The client has stopped the session and cleared its buffers, whatever the result. */
     private void rollback(XaId xid) {
         Consumer<XaResult> respond = response();
-        interrupted = null;
         branches().rollback(xid, result -> session.consumers.recover(false, () -> {}, () -> respond.accept(result)));
     }
 
