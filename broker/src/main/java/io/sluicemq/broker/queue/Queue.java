@@ -325,9 +325,6 @@ public final class Queue implements QueueContext {
                 pending.onRecovered(index, messages.expiring(level));
                 account.addUnreserved(index.sizeBytes(), index.size());
                 pager.restore(level, index);
-                if (lastValues != null) {
-                    lastValues.scan(level, 0, ready.nextSequence(level));
-                }
             }
         }
         for (ScheduledMessage entry : messages.scheduled()) {
@@ -390,6 +387,9 @@ public final class Queue implements QueueContext {
             return;
         }
         markUsed();
+        if (lastValues != null) {
+            lastValues.scanRecovered();
+        }
         // A recovered queue may exceed its limits: they may be lower now, unrecorded drops are back, and unsettled
         // messages are ready again. Trim before clients connect, so that the result depends only on the journal.
         overflow.enforceLimits();

@@ -81,6 +81,15 @@ public final class LastValueIndex {
         index(message, level, ready.nextSequence(level) - 1, location, true);
     }
 
+    /** Schedules the scan of the recovered messages. The journal must have started. */
+    public void scanRecovered() {
+        for (int level = 0; level < ready.levels(); level++) {
+            if (ready.nextSequence(level) > 0) {
+                scan(level, 0, ready.nextSequence(level));
+            }
+        }
+    }
+
     /** Schedules the scan of a level's sequence numbers in {@code [from, to)}. */
     public void scan(int level, long from, long to) {
         Range last = unscanned.peekLast();
