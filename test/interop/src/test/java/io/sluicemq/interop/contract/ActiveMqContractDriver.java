@@ -44,4 +44,20 @@ record ActiveMqContractDriver(boolean jakarta) implements JmsContractDriver {
             thread.setContextClassLoader(previous);
         }
     }
+
+    /** Returns the XA connection of either JMS API. */
+    static Object openXa(boolean javax, Settings settings) throws Exception {
+        Thread thread = Thread.currentThread();
+        ClassLoader previous = thread.getContextClassLoader();
+        ClassLoader loader = javax ? Version5.LOADER : previous;
+        thread.setContextClassLoader(loader);
+        try {
+            Object factory = loader.loadClass("org.apache.activemq.ActiveMQXAConnectionFactory")
+                    .getConstructor(String.class)
+                    .newInstance(url(settings));
+            return CoreClient.call(factory, "createXAConnection", settings.user(), settings.password());
+        } finally {
+            thread.setContextClassLoader(previous);
+        }
+    }
 }

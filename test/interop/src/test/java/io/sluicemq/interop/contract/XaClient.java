@@ -9,6 +9,8 @@ import org.apache.qpid.client.AMQConnectionFactory;
 public enum XaClient {
     ARTEMIS,
     HORNETQ,
+    ACTIVEMQ_6,
+    ACTIVEMQ_5,
     QPID_0_10;
 
     public XaWorker connect(int port) throws Exception {
@@ -19,6 +21,8 @@ public enum XaClient {
         Object connection = switch (this) {
             case ARTEMIS, HORNETQ ->
                 CoreClient.call(CoreClient.valueOf(name()).factory(port, Map.of()), "createXAConnection", user, password);
+            case ACTIVEMQ_6, ACTIVEMQ_5 -> ActiveMqContractDriver.openXa(
+                    this == ACTIVEMQ_5, new ContractDriver.Settings(port, user, password, "", false));
             case QPID_0_10 -> {
                 String url = "amqp://" + user + ":" + password + "@/?brokerlist='tcp://127.0.0.1:" + port
                         + "?sasl_mechs='PLAIN''";
