@@ -53,7 +53,9 @@ public record DeadLetterEvent(
         REJECTED("rejected"),
         EXPIRED("expired"),
         MAX_LENGTH("maxlen"),
-        DELIVERY_LIMIT("delivery_limit");
+        DELIVERY_LIMIT("delivery_limit"),
+        /** {@link Delivery.Outcome#POISONED} in a queue without a dead-letter destination. */
+        POISONED("poisoned");
 
         private final String label;
 

@@ -15,6 +15,11 @@ public interface Delivery {
         ACCEPTED,
         /** The message is dead-lettered, or dropped if the queue has no dead-letter destination. */
         REJECTED,
+        /**
+         * A client library gave up, without a decision by the application. Like {@link #REJECTED}, but a persistent
+         * message is kept even if the queue has no dead-letter destination. Not valid in a transaction.
+         */
+        POISONED,
         /** Used only by the broker: the queue's own filter excludes the message, which is removed. */
         FILTERED,
         /** The message returns to its position and its delivery count is incremented. */

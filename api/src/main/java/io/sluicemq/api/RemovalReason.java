@@ -28,7 +28,7 @@ public enum RemovalReason {
 
     public static RemovalReason of(DeadLetterEvent.Reason reason) {
         return switch (reason) {
-            case REJECTED -> REJECTED;
+            case REJECTED, POISONED -> REJECTED;
             case EXPIRED -> EXPIRED;
             case MAX_LENGTH -> LENGTH_LIMIT;
             case DELIVERY_LIMIT -> DELIVERY_LIMIT;

@@ -57,7 +57,8 @@ final class DeadLetterHistory {
             if (death.senderSupplied()) {
                 continue;
             }
-            if (death.reason() == DeadLetterEvent.Reason.REJECTED) {
+            if (death.reason() == DeadLetterEvent.Reason.REJECTED
+                    || death.reason() == DeadLetterEvent.Reason.POISONED) {
                 return false;
             }
             if (death.reason() == DeadLetterEvent.Reason.DELIVERY_LIMIT) {

@@ -61,8 +61,9 @@ public final class DeadLetterPublisher {
     }
 
     /** @param routeWatchers counts the queues that start (1) or cease (-1) to need {@link #retryHeld} */
-    public DeadLetterPublisher(RoutingView host, LoopContext context, IntConsumer routeWatchers) {
-        this.router = new DeadLetterRouter(host, context, routeWatchers, this);
+    public DeadLetterPublisher(
+            RoutingView host, LoopContext context, IntConsumer routeWatchers, Runnable createPoisonQueue) {
+        this.router = new DeadLetterRouter(host, context, routeWatchers, createPoisonQueue, this);
         this.host = host;
         this.context = context;
         this.admission = new AdmissionController(
@@ -178,7 +179,7 @@ public final class DeadLetterPublisher {
         switch (reason) {
             case MAX_LENGTH -> context.counters.droppedByLimit++;
             case EXPIRED -> context.counters.droppedByExpiry++;
-            case REJECTED, DELIVERY_LIMIT -> context.counters.droppedByRejection++;
+            case REJECTED, DELIVERY_LIMIT, POISONED -> context.counters.droppedByRejection++;
         }
     }
 

@@ -43,6 +43,7 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
     private final RoutingView host;
     private final LoopContext context;
     private final IntConsumer routeWatchers;
+    private final Runnable createPoisonQueue;
     private final DeadLetterPublisher publisher;
     private final TargetQueueSet<QueueProxy> routes = new TargetQueueSet<>(MessageFilter.MAX_COST);
     /** Queues whose dead letters were expensive to route, and which wait for their next turn. */
@@ -51,7 +52,10 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
     private final Map<Queue, HeldDeadLetters> held = new LinkedHashMap<>(0);
     private final LogRateLimiter logLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
 
-    DeadLetterRouter(RoutingView host, LoopContext context, IntConsumer routeWatchers, DeadLetterPublisher publisher) {
+    DeadLetterRouter(
+            RoutingView host, LoopContext context, IntConsumer routeWatchers, Runnable createPoisonQueue,
+            DeadLetterPublisher publisher) {
+        this.createPoisonQueue = createPoisonQueue;
         this.host = host;
         this.context = context;
         this.routeWatchers = routeWatchers;
@@ -94,6 +98,13 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
             return;
         }
         RoutingTable<QueueProxy> table = host.table();
+        if (reason == DeadLetterEvent.Reason.POISONED
+                && table.queue(QueueOptions.POISON_QUEUE) == null
+                && !queue.isRemoved()) {
+            keep(source, table);
+            createPoisonQueue.run();
+            return;
+        }
         boolean ownKeys = options.deadLetterRoutingKey(reason) == null;
         boolean deferred = DeferralQueue.isName(queue.name());
         Message deadLetter = deferred ? message.forwarded(message.path(), message.deaths()) : message.deadLettered(
@@ -106,7 +117,7 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
             return;
         }
         // No user chose to discard a message that this or a linked broker refuses.
-        boolean atLeastOnce = options.deadLettersAtLeastOnce() || source.description() != null;
+        boolean atLeastOnce = options.deadLettersAtLeastOnce(reason) || source.description() != null;
         List<QueueProxy> targets = takeTargets(deadLetter, reason, atLeastOnce);
         if (targets.isEmpty() && atLeastOnce && !deferred) {
             hold(source, table, "exchange '" + deadLetter.exchange() + "' has no usable route for key '"
@@ -194,6 +205,10 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
             return;
         }
         onHeld(source.queue(), cause);
+        keep(source, table);
+    }
+
+    private void keep(SourceMessage source, RoutingTable<QueueProxy> table) {
         heldOf(source.queue(), table).addUndeliverable(source.withoutCompletion());
         source.queue().recordDeadLetter(source.position(), source.completion());
     }

@@ -12,7 +12,7 @@ public final class DeadLetterMark {
     /** The order is part of the on-disk format. */
     private static final List<DeadLetterEvent.Reason> REASONS = List.of(
             DeadLetterEvent.Reason.REJECTED, DeadLetterEvent.Reason.EXPIRED, DeadLetterEvent.Reason.MAX_LENGTH,
-            DeadLetterEvent.Reason.DELIVERY_LIMIT);
+            DeadLetterEvent.Reason.DELIVERY_LIMIT, DeadLetterEvent.Reason.POISONED);
 
     private DeadLetterMark() {}
 

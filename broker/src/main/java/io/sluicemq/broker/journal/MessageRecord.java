@@ -232,6 +232,7 @@ public final class MessageRecord {
             case EXPIRED -> 2;
             case MAX_LENGTH -> 3;
             case DELIVERY_LIMIT -> 4;
+            case POISONED -> 5;
         };
     }
 
@@ -481,6 +482,7 @@ public final class MessageRecord {
             case 2 -> DeadLetterEvent.Reason.EXPIRED;
             case 3 -> DeadLetterEvent.Reason.MAX_LENGTH;
             case 4 -> DeadLetterEvent.Reason.DELIVERY_LIMIT;
+            case 5 -> DeadLetterEvent.Reason.POISONED;
             default -> throw new MalformedRecordException("unknown dead-letter reason " + code);
         };
     }

@@ -41,7 +41,7 @@ final class DeadLetterQueueCreator implements QueueOwner {
         create(settings.expiryAddress());
     }
 
-    private void create(String name) {
+    void create(String name) {
         if (name == null || host.isDeleted() || host.table().queue(name) != null) {
             return;
         }

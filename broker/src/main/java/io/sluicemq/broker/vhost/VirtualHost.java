@@ -25,6 +25,7 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
@@ -371,6 +372,11 @@ public final class VirtualHost implements RoutingView {
     /** Creates the dead-letter and expiry queues that a queue needs. Call on the topology's loop. */
     void createDeadLetterQueues(QueueSpec queue) {
         deadLetterQueues.createFor(deadLetterSettings(queue));
+    }
+
+    /** Creates {@link QueueOptions#POISON_QUEUE} in a later task, unless it exists. Call on any loop. */
+    void createPoisonQueue() {
+        home.loop.execute(() -> change(home.loop, _ -> deadLetterQueues.create(QueueOptions.POISON_QUEUE)));
     }
 
     private boolean lacksDeadLetterQueues() {

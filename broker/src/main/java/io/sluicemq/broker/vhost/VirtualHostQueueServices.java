@@ -56,7 +56,7 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
     VirtualHostQueueServices(VirtualHost host, LoopContext context) {
         this.host = host;
         this.context = context;
-        this.deadLetters = new DeadLetterPublisher(host, context, host::addRouteWatchers);
+        this.deadLetters = new DeadLetterPublisher(host, context, host::addRouteWatchers, host::createPoisonQueue);
     }
 
     /** Registers with the loop. Call on that loop or on the start-up thread, before the host is used. */
@@ -212,7 +212,7 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
         switch (reason) {
             case MAX_LENGTH -> context.counters.droppedByLimit++;
             case EXPIRED -> context.counters.droppedByExpiry++;
-            case REJECTED, DELIVERY_LIMIT -> context.counters.droppedByRejection++;
+            case REJECTED, DELIVERY_LIMIT, POISONED -> context.counters.droppedByRejection++;
         }
     }
 

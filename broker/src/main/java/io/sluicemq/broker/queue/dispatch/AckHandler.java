@@ -76,7 +76,8 @@ public final class AckHandler {
     }
 
     /** Applies an outcome and returns whether the message was requeued. The caller must dispatch afterwards. */
-    public boolean settle(QueueEntry entry, Outcome outcome, Completion completion, boolean committed) {
+    public boolean settle(QueueEntry entry, Outcome requested, Completion completion, boolean committed) {
+        Outcome outcome = requested == Outcome.POISONED ? poisonOutcome(entry) : requested;
         QueueConsumer consumer = entry.consumer;
         consumer.onSettled(entry.message.sizeBytes());
         dispatcher.onSettled(entry);
@@ -96,6 +97,10 @@ public final class AckHandler {
             }
             case REJECTED -> {
                 dequeue.deadLetter(entry, DeadLetterEvent.Reason.REJECTED, completion);
+                yield false;
+            }
+            case POISONED -> {
+                dequeue.deadLetter(entry, DeadLetterEvent.Reason.POISONED, completion);
                 yield false;
             }
             case FILTERED -> {
@@ -169,6 +174,14 @@ public final class AckHandler {
         } else if (countFailure(entry, null)) {
             requeue(entry);
         }
+    }
+
+    private Outcome poisonOutcome(QueueEntry entry) {
+        if (!entry.message.durable() || queue.options().deadLetters(DeadLetterEvent.Reason.REJECTED)) {
+            return Outcome.REJECTED;
+        }
+        // Moving the message to its own queue would deliver it to the same consumer forever.
+        return queue.name().equals(QueueOptions.POISON_QUEUE) ? Outcome.RETURNED_ELSEWHERE : Outcome.POISONED;
     }
 
     private static boolean isUndeliverableHere(Outcome outcome) {

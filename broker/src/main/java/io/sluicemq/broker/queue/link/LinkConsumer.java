@@ -232,7 +232,7 @@ public final class LinkConsumer {
         return switch (outcome) {
             case ACCEPTED, FILTERED -> outcome;
             case RELEASED, RETURNED, REQUEUED -> Outcome.RELEASED;
-            case REJECTED -> refused(entry, delivery.deaths, delivery.refusal);
+            case REJECTED, POISONED -> refused(entry, delivery.deaths, delivery.refusal);
             case RELEASED_ELSEWHERE, RETURNED_ELSEWHERE, REQUEUED_ELSEWHERE -> skip(entry);
         };
     }

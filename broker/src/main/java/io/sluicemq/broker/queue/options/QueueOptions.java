@@ -81,6 +81,9 @@ public record QueueOptions(
     /** The value of a numeric option that is not set. */
     public static final long NONE = -1;
 
+    /** Receives the poison messages of queues that have no dead-letter destination, as in ActiveMQ. */
+    public static final String POISON_QUEUE = "ActiveMQ.DLQ";
+
     /** A declared limit that is never reached; unlike {@link #NONE}, it overrides the defaults. */
     private static final long UNLIMITED_DELIVERIES = Long.MAX_VALUE;
     /** RabbitMQ 4's default. It applies only with a dead-letter target, because a default must not drop messages. */
@@ -158,21 +161,31 @@ public record QueueOptions(
 
     /** Returns whether messages removed for this reason are dead-lettered. */
     public boolean deadLetters(DeadLetterEvent.Reason reason) {
-        return deadLetterExchange != null || goesToExpiryAddress(reason);
+        return deadLetterExchange != null || targetQueue(reason) != null;
     }
 
     /** Returns the target exchange for this reason; null if messages are dropped. */
     public String deadLetterExchange(DeadLetterEvent.Reason reason) {
-        return goesToExpiryAddress(reason) ? DEFAULT_EXCHANGE : deadLetterExchange;
+        return targetQueue(reason) != null ? DEFAULT_EXCHANGE : deadLetterExchange;
     }
 
     /** Returns the routing key for this reason; null to keep the original. */
     public String deadLetterRoutingKey(DeadLetterEvent.Reason reason) {
-        return goesToExpiryAddress(reason) ? expiryAddress : deadLetterRoutingKey;
+        return targetQueue(reason) instanceof String queue ? queue : deadLetterRoutingKey;
     }
 
-    private boolean goesToExpiryAddress(DeadLetterEvent.Reason reason) {
-        return expiryAddress != null && reason == DeadLetterEvent.Reason.EXPIRED;
+    /** Returns whether dead letters with this reason wait for a target that is missing or full. */
+    public boolean deadLettersAtLeastOnce(DeadLetterEvent.Reason reason) {
+        return deadLettersAtLeastOnce || reason == DeadLetterEvent.Reason.POISONED;
+    }
+
+    /** Returns the queue that replaces the dead-letter exchange for this reason, or null. */
+    private String targetQueue(DeadLetterEvent.Reason reason) {
+        return switch (reason) {
+            case EXPIRED -> expiryAddress;
+            case POISONED -> POISON_QUEUE;
+            case REJECTED, MAX_LENGTH, DELIVERY_LIMIT -> null;
+        };
     }
 
     public boolean rejectsOverflow() {

@@ -41,6 +41,9 @@ public final class DequeueHandler {
     private final DeadLetterBacklog deadLetterBacklog;
     private final RemovalCounts removals = new RemovalCounts();
 
+    /** A queue without a dead-letter destination can still have blocked poison messages. */
+    private boolean hasDeadLettered;
+
     public DequeueHandler(
             QueueContext queue, ReadyMessages ready, PendingMessages pending, ExpiryIndex expiryIndex,
             JournaledMessages journaled, UndeliverableHereIndex undeliverable) {
@@ -224,7 +227,8 @@ public final class DequeueHandler {
             journaled.addDeadLetter(
                     reason, ready.level(message.priority()), position, share, message.headerBytes(), message.bodyBytes(),
                     expiresAtMillis);
-            boolean recorded = committed || queue.options().deadLettersAtLeastOnce();
+            hasDeadLettered = true;
+            boolean recorded = committed || queue.options().deadLettersAtLeastOnce(reason);
             deadLetterBacklog.add(message, reason, description, position, share, recorded ? null : completion);
             if (recorded) {
                 recordDeadLetter(position, completion);
@@ -256,7 +260,7 @@ public final class DequeueHandler {
 
     /** Returns whether so many dead letters are blocked that consumers must not cause more. */
     public boolean isDeadLetterBacklogFull() {
-        int blocked = queue.options().deadLetters() ? deadLetterBacklog.blockedCount() : 0;
+        int blocked = hasDeadLettered || queue.options().deadLetters() ? deadLetterBacklog.blockedCount() : 0;
         // A target may be missing for long, so at-least-once dead letters may fill the queue's share of memory.
         return blocked >= MAX_BLOCKED_DEAD_LETTERS
                 && (!queue.options().deadLettersAtLeastOnce()

@@ -553,7 +553,7 @@ final class ChannelConsumeHandler {
     private UnackedDeliveries.Visitor<Delivery, ChannelConsumer> visitor(Outcome outcome) {
         return switch (outcome) {
             case ACCEPTED -> accept;
-            case REJECTED -> reject;
+            case REJECTED, POISONED -> reject;
             case REQUEUED -> requeue;
             case RELEASED, RETURNED, FILTERED, REQUEUED_ELSEWHERE, RELEASED_ELSEWHERE, RETURNED_ELSEWHERE ->
                 throw new IllegalArgumentException("outcome is not available in AMQP 0-9-1: " + outcome);

@@ -139,7 +139,7 @@ final class CrossConnectionDelivery implements Delivery {
     static boolean isUndeliverableHere(Outcome outcome) {
         return switch (outcome) {
             case REQUEUED_ELSEWHERE, RELEASED_ELSEWHERE, RETURNED_ELSEWHERE -> true;
-            case ACCEPTED, REJECTED, FILTERED, REQUEUED, RELEASED, RETURNED -> false;
+            case ACCEPTED, REJECTED, POISONED, FILTERED, REQUEUED, RELEASED, RETURNED -> false;
         };
     }
 

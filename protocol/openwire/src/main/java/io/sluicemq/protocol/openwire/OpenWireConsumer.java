@@ -235,7 +235,7 @@ final class OpenWireConsumer {
         long to = Math.max(first, last);
         boolean valid = from >= 0 && (single || isCurrent(ack) || count(from, to) == ack.count());
         Outcome outcome = switch (ack.type()) {
-            case POISON -> Outcome.REJECTED;
+            case POISON -> Outcome.POISONED;
             case EXPIRED -> Outcome.RELEASED_ELSEWHERE; // the queue expires it by its own clock
             default -> Outcome.ACCEPTED;
         };

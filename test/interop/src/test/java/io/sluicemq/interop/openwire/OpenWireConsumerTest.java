@@ -145,4 +145,23 @@ class OpenWireConsumerTest extends OpenWireTestBase {
         expect(session.createConsumer(queue), text);
         assertThat(lab.drain(name)).containsExactly(text);
     }
+
+    @Test
+    void shouldKeepPersistentPoisonMessagesWithoutConfiguration() throws Exception {
+        String dead = lab.deleteAfterTest("ActiveMQ.DLQ");
+        Session session =
+                connect("jms.redeliveryPolicy.maximumRedeliveries=0").createSession(false, Session.CLIENT_ACKNOWLEDGE);
+        session.createProducer(queue).send(session.createTextMessage("transient"), DeliveryMode.NON_PERSISTENT, 4, 0);
+        send(session, queue, "1", "2");
+        expect(session.createConsumer(queue), "transient", "1", "2");
+        session.recover();
+
+        // A wildcard does not create the queue.
+        expect(session.createConsumer(session.createQueue(dead + ".>")), "1", "2");
+        session.recover();
+
+        Message letter = expect(session.createConsumer(session.createQueue(dead)), "1", "2");
+        assertThat(letter.getStringProperty("x-first-death-reason")).isEqualTo("poisoned");
+        assertThat(letter.getStringProperty("x-first-death-queue")).isEqualTo(name);
+    }
 }
