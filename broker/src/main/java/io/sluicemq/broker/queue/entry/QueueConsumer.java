@@ -385,6 +385,10 @@ public final class QueueConsumer {
         return paused == ConsumerHandle.PauseReason.REQUESTED || stoppedByLimit || queuePaused;
     }
 
+    public boolean isClientBufferFull() {
+        return paused == ConsumerHandle.PauseReason.BUFFER_FULL;
+    }
+
     public boolean isAtLimit() {
         return delivered >= limit;
     }

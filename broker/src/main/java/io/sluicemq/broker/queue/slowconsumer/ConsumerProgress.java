@@ -76,7 +76,7 @@ final class ConsumerProgress implements ConsumerActivityListener {
     }
 
     private boolean isBusy() {
-        return consumer.unsettled() > 0 || !consumer.isWindowOpen();
+        return consumer.unsettled() > 0 || !consumer.isWindowOpen() || consumer.isClientBufferFull();
     }
 
     void startPeriod(boolean isIdle) {

@@ -324,7 +324,7 @@ final class ChannelConsumeHandler {
 
     void flow(boolean active) {
         FrameEncoder.channelFlowOk(connection.out(), channel.number(), active);
-        limiter.flow(active);
+        limiter.flow(active, connection.peer().qpidJms());
     }
 
     void creditWanted(ChannelConsumer consumer) {

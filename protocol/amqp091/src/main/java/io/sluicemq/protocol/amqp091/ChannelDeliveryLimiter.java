@@ -48,6 +48,8 @@ final class ChannelDeliveryLimiter {
     private final ArrayDeque<PendingDelivery> pendingSettled = new ArrayDeque<>(0);
     private int limit;
     private boolean flowing = true;
+    private boolean clientBufferFull;
+    private long noAckDeliveries;
     private boolean awaitsWritable;
     private int unacked;
     private int granted;
@@ -72,8 +74,14 @@ final class ChannelDeliveryLimiter {
         dispatch();
     }
 
-    /** Applies the client's channel.flow. */
-    void flow(boolean active) {
+    /**
+     * Applies the client's channel.flow.
+     *
+     * @param replacesPrefetch whether the client stops the flow when its buffer holds as many no-ack deliveries as the
+     *     prefetch limit, as Qpid JMS does
+     */
+    void flow(boolean active, boolean replacesPrefetch) {
+        clientBufferFull = replacesPrefetch && limit > 0 && noAckDeliveries >= limit;
         flowing = active;
         dispatch();
     }
@@ -124,6 +132,9 @@ final class ChannelDeliveryLimiter {
     }
 
     private void send(ChannelConsumer consumer, Delivery delivery) {
+        if (delivery.settled() && !consumer.browses()) {
+            noAckDeliveries++;
+        }
         output.write(consumer, delivery);
     }
 
@@ -165,11 +176,17 @@ final class ChannelDeliveryLimiter {
         boolean full = limit > 0 && unacked + pending.size() >= limit;
         for (ChannelConsumer consumer : consumers) {
             consumer.pause(!flowing
-                    ? ConsumerHandle.PauseReason.REQUESTED
+                    ? stopReason(consumer)
                     : full && !consumer.sharedCredit()
                             ? ConsumerHandle.PauseReason.FULL
                             : ConsumerHandle.PauseReason.NONE);
         }
+    }
+
+    private ConsumerHandle.PauseReason stopReason(ChannelConsumer consumer) {
+        return clientBufferFull && !consumer.browses()
+                ? ConsumerHandle.PauseReason.BUFFER_FULL
+                : ConsumerHandle.PauseReason.REQUESTED;
     }
 
     // ---- credit

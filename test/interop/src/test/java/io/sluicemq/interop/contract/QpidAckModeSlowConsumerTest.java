@@ -5,24 +5,28 @@ import static org.apache.qpid.jms.Session.PRE_ACKNOWLEDGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.broker.capacity.SlowConsumerPolicy;
+import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.qpid.QpidClient;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SlowConsumerOptions;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import javax.jms.Connection;
 import javax.jms.JMSException;
 import javax.jms.MessageConsumer;
 import javax.jms.Session;
+import org.apache.qpid.client.AMQSession;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Slow consumers in the two acknowledgement modes that only Qpid JMS 0-x has. Before AMQP 0-10, NO_ACKNOWLEDGE has no
- * prefetch limit, so the backlog is in the client.
+ * prefetch limit, and only a listener makes the client stop the flow.
  */
 class QpidAckModeSlowConsumerTest {
 
@@ -38,21 +42,57 @@ class QpidAckModeSlowConsumerTest {
         "0-10," + NO_ACKNOWLEDGE
     })
     void shouldDisconnectASlowSubscriber(String version, int mode) throws Exception {
-        BROKER.server().addressSettings(List.of());
-        Connection connection = QpidClient.openUrl(
-                "amqp://" + ContractBroker.USER + ":" + ContractBroker.PASSWORD + "@" + version + mode
-                        + "/?maxprefetch='2'&brokerlist='tcp://127.0.0.1:" + BROKER.server().amqpPort()
-                        + "?sasl_mechs='PLAIN''",
-                version);
+        Connection connection = connect(version, mode);
         BlockingQueue<JMSException> problems = QpidClient.problems(connection);
         connection.start();
         Session session = connection.createSession(false, mode);
         MessageConsumer consumer = session.createConsumer(session.createTopic("BURL:topic://amq.topic/prices/"));
+        publish();
+        assertThat(consumer.receive(ContractFixture.TIMEOUT.toMillis())).isNotNull();
+
+        expectDisconnection(problems);
+        close(connection);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"0-8", "0-9", "0-91"})
+    void shouldDisconnectASlowListenerThatSuspendsItsChannel(String version) throws Exception {
+        Connection connection = connect(version, NO_ACKNOWLEDGE);
+        BlockingQueue<JMSException> problems = QpidClient.problems(connection);
+        connection.start();
+        AMQSession<?, ?> session = (AMQSession<?, ?>) connection.createSession(false, NO_ACKNOWLEDGE);
+        CompletableFuture<Boolean> resume = new CompletableFuture<>();
+        session.createConsumer(session.createTopic("BURL:topic://amq.topic/prices/"))
+                .setMessageListener(_ -> resume.join());
+        try {
+            publish();
+            InteropFixture.until("suspended", session::isSuspended);
+            session.sendSuspendChannel(true); // returns once the broker has stopped the flow
+            publish();
+
+            expectDisconnection(problems);
+        } finally {
+            resume.complete(true);
+        }
+        close(connection);
+    }
+
+    private static Connection connect(String version, int mode) throws Exception {
+        BROKER.server().addressSettings(List.of());
+        return QpidClient.openUrl(
+                "amqp://" + ContractBroker.USER + ":" + ContractBroker.PASSWORD + "@" + version + mode
+                        + "/?maxprefetch='2'&brokerlist='tcp://127.0.0.1:" + BROKER.server().amqpPort()
+                        + "?sasl_mechs='PLAIN''",
+                version);
+    }
+
+    private static void publish() throws Exception {
         for (int i = 0; i < 20; i++) {
             BROKER.admin().basicPublish("amq.topic", "prices", null, new byte[1]);
         }
-        assertThat(consumer.receive(ContractFixture.TIMEOUT.toMillis())).isNotNull();
+    }
 
+    private static void expectDisconnection(BlockingQueue<JMSException> problems) throws Exception {
         BROKER.server().addressSettings(List.of(AddressOptions.match("#")
                 .slowConsumer(SlowConsumerOptions.policy(SlowConsumerPolicy.DELETE)
                         .messageCount(5)
@@ -61,6 +101,9 @@ class QpidAckModeSlowConsumerTest {
         JMSException error = problems.poll(ContractFixture.TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         assertThat(error).hasMessageContaining("Consuming too slow.");
         assertThat(error.getErrorCode()).isEqualTo("506");
+    }
+
+    private static void close(Connection connection) {
         try {
             connection.close();
         } catch (JMSException repeated) {
