@@ -218,6 +218,21 @@ class ReliableDeadLetterTest {
                 .isInstanceOf(BrokerError.InvalidArgument.class);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldKeepPoisonMessagesWhileTheirDefaultQueueIsFull(boolean checkpoint) {
+        start(Map.of(), new Rule("ActiveMQ.DLQ", null, 1L, AddressFullPolicy.FAIL, null, null, null, null));
+        publish(3);
+        for (int i = 0; i < 3; i++) {
+            client.settles(client.gets("q"), Outcome.POISONED).result();
+        }
+
+        crash(checkpoint);
+
+        assertThat(pending()).isEqualTo(2);
+        assertDrains("ActiveMQ.DLQ", 0, 3);
+    }
+
     private static Rule limit(AddressFullPolicy policy) {
         return new Rule("dead", null, 1L, policy, null, null, null, null);
     }
