@@ -101,9 +101,10 @@ final class Authorizer {
         return exchange.name().startsWith(BrokerSession.TEMPORARY_TOPIC_PREFIX) && !exchange.durable();
     }
 
-    /** Makes the session the owner of a temporary topic, unless the returned callback reports a failed declaration. */
+    /** Makes the session the owner of a new temporary topic, unless the returned callback reports a failure. */
     Callback<Void> trackOwnership(ExchangeSpec exchange, Callback<Void> callback) {
-        if (!isTemporaryTopic(exchange) || !ownTopics.add(exchange.name())) {
+        if (!isTemporaryTopic(exchange) || host.table().exchange(exchange.name()) != null
+                || !ownTopics.add(exchange.name())) {
             return callback;
         }
         return new Callback<>() {
@@ -150,7 +151,8 @@ final class Authorizer {
         }
         String name = queue.name();
         boolean generated = name.isEmpty()
-                || (name.startsWith(QueueSpec.GENERATED_NAME_PREFIX) && host.table().queue(name) == null);
+                || (name.startsWith(QueueSpec.GENERATED_NAME_PREFIX) && isClientNumbered(name)
+                        && host.table().queue(name) == null);
         boolean own = generated ? queue.exclusive() : isOwn(name);
         boolean autoCreated = Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED));
         String named = name.isEmpty() ? QueueSpec.GENERATED_NAME_PREFIX : name;
@@ -159,6 +161,15 @@ final class Authorizer {
             return deny(Permission.CONFIGURE, Kind.QUEUE, named);
         }
         return checkDeadLetterTargets(queue, named, own);
+    }
+
+    /**
+     * Whether a temporary destination of this node has a name like OpenWire's {@code CONNECTION:NUMBER}. Such a name is
+     * predictable, and never equals one that the broker generates.
+     */
+    private boolean isClientNumbered(String name) {
+        String suffix = host.replyRoutes().ownSuffix();
+        return name.endsWith(suffix) && name.lastIndexOf(':', name.length() - suffix.length() - 1) >= 0;
     }
 
     private BrokerError checkDeadLetterTargets(QueueSpec queue, String name, boolean own) {
@@ -236,6 +247,7 @@ final class Authorizer {
     private boolean mayReadFrom(String exchange, String key) {
         return permissions().allows(Permission.READ, exchange)
                 || exchange.startsWith(BrokerSession.TEMPORARY_TOPIC_PREFIX)
+                        && (!isClientNumbered(exchange) || ownTopics.contains(exchange))
                 || exchange.equals(TOPIC_EXCHANGE) && key != null
                         && permissions().allowsAllMatching(Permission.READ, key);
     }

@@ -263,6 +263,32 @@ class AuthorizationTest {
     }
 
     @Test
+    void shouldNotLetAClientTakeAGeneratedName() {
+        String generated = client.client.addresses().temporaryQueueName("random");
+        assertRefused(declareExclusive(generated), Permission.CONFIGURE, generated);
+        declareExclusive(client.client.addresses().temporaryQueueName("ID:host:1")).result();
+    }
+
+    @Test
+    void shouldReserveAPredictableTemporaryTopicForItsOwner() {
+        String queue = declareExclusive("").result().name();
+        String foreign = admin.<String>asks(reply -> admin.client.addresses().createTemporaryTopic("ID:a:1", reply)).result();
+        String own = client.<String>asks(reply -> client.client.addresses().createTemporaryTopic("ID:b:1", reply)).result();
+
+        declareExchange(foreign, Map.of()).result();
+
+        bind(own, queue, "").result();
+        assertRefused(bind(foreign, queue, ""), Permission.READ, foreign);
+        assertRefused(
+                client.<Void>asks(reply -> client.client.deleteExchange(foreign, false, reply)),
+                Permission.CONFIGURE, foreign);
+    }
+
+    private RecordingCallback<QueueStatus> declareExclusive(String name) {
+        return client.asks(reply -> client.client.declareQueue(new QueueSpec(name, false, true, false, Map.of()), reply));
+    }
+
+    @Test
     void shouldNeedNoMoreThanReadForASubscription() {
         QueueSpec subscription = new QueueSpec(
                 "subscription", false, false, false, Map.of(QueueSpec.SUBSCRIPTION_TOPIC, "stocks"));

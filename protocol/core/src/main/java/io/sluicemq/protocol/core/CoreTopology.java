@@ -211,6 +211,8 @@ final class CoreTopology {
                 broker.addresses().openSubscription(named.apply(queue), route.exchange(), route.bindingKey(), respond(call));
         if (name.isEmpty() || address.isEmpty() || !PublishDestination.fits(name) || !PublishDestination.fits(address)) {
             session.fail(call, new CoreError(CoreError.ILLEGAL_STATE, "a name must have 1 to " + PublishDestination.MAX_KEY_BYTES + " bytes"));
+        } else if (name.startsWith(QueueSpec.GENERATED_NAME_PREFIX)) {
+            session.fail(call, new CoreError(CoreError.ILLEGAL_STATE, "queue name '" + name + "' is reserved"));
         } else if (standalone) {
             broker.declareQueue(named.apply(name), respond(call));
         } else if (request.temporary) {

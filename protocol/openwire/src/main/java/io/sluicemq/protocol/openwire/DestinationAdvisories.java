@@ -13,9 +13,11 @@ import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
 import io.sluicemq.protocol.openwire.codec.OpenWireType;
 import io.sluicemq.protocol.openwire.codec.OpenWireWriter;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +29,7 @@ final class DestinationAdvisories {
     private static final JmsDestination QUEUES = new JmsDestination("ActiveMQ.Advisory.TempQueue", true, false);
     private static final JmsDestination TOPICS = new JmsDestination("ActiveMQ.Advisory.TempTopic", true, false);
     private static final int MAX_SUBSCRIBERS = 16;
+    private static final int MAX_REPLY_NAMES = 256;
 
     /** An upper estimate of an advisory's size in the output buffer. */
     private static final int ADVISORY_BYTES = 1024;
@@ -80,6 +83,10 @@ final class DestinationAdvisories {
         subscribers.forEach((id, subscriber) -> {
             if (id.session() < 0 && !replyTo.equals(subscriber.announced) && destinations.exists(replyTo)) {
                 subscriber.send(replyTo, true);
+                subscriber.replyNames.addLast(replyTo.name().hashCode());
+                if (subscriber.replyNames.size() > MAX_REPLY_NAMES) {
+                    subscriber.replyNames.removeFirst();
+                }
             }
         });
     }
@@ -110,6 +117,10 @@ final class DestinationAdvisories {
         private final byte[] id;
         private final List<JmsDestination> topics;
         private final Runnable stop;
+
+        /** The hashes of the latest reply-to names. A send to an older one that was deleted fails in the broker. */
+        private final SequencedSet<Integer> replyNames = new LinkedHashSet<>(0);
+
         private @Nullable JmsDestination announced;
 
         Subscriber(AddConsumer command, Runnable listed) {
@@ -118,10 +129,10 @@ final class DestinationAdvisories {
             stop = connection.session().addresses().watchDestinations(DestinationAdvisories::isTemporary, this, listed);
         }
 
-        /** Every client learns of a deletion, because it may have received the name as a reply-to. */
+        /** A deleted name reveals the other names of its connection, so only clients that know it are told. */
         @Override
         public void onChanged(String name, boolean topic, boolean exists) {
-            if (!exists || connection.handshake().isGranted(Permission.WRITE, name)) {
+            if ((!exists && replyNames.remove(name.hashCode())) || connection.handshake().isGranted(Permission.WRITE, name)) {
                 send(new JmsDestination(name, topic, true), exists);
                 if (!connection.output().isWritable()) {
                     chargeBacklog();

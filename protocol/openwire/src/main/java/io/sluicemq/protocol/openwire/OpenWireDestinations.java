@@ -101,6 +101,7 @@ final class OpenWireDestinations {
         if (!destination.temporary()) {
             resolve(destination, steps, _ -> {});
         } else if (!OpenWireHeader.isReadable(destination.name())
+                || !destination.name().contains(":")
                 || destination.name().startsWith(temporaryPrefix(destination.topic()))) {
             steps.fail(OpenWireError.invalidDestination("invalid name for a temporary destination"));
         } else if (!owned.contains(toBroker(destination).name())) {

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.openwire;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.DuplicateId;
 import io.sluicemq.api.Permission;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.VirtualHostPermissions;
@@ -41,6 +42,7 @@ final class OpenWireHandshake {
     private String product = "";
     private String connectionId = "";
     private String clientId = "";
+    private String failoverId = "";
     private FailoverRegistry.@Nullable Key claim;
 
     OpenWireHandshake(OpenWireConnection connection, ProtocolContext context, FailoverRegistry registry) {
@@ -62,6 +64,11 @@ final class OpenWireHandshake {
     /** Returns whether the client uses {@code failover:}, and so repeats its commands after it reconnects. */
     boolean isFaultTolerant() {
         return claim != null;
+    }
+
+    /** Identifies the client across reconnections. It is a secure hash, so that no other user can produce it. */
+    String failoverId() {
+        return failoverId;
     }
 
     boolean isGranted(Permission permission, String name) {
@@ -105,6 +112,7 @@ final class OpenWireHandshake {
             throw new OpenWireFormatException("a client or connection ID exceeds " + MAX_ID_CHARACTERS + " characters");
         }
         Consumer<UserPrincipal> authenticated = user -> {
+            failoverId = Long.toHexString(DuplicateId.of(user.name() + '\0' + connectionId).high());
             if (connect.faultTolerant() && claim == null) {
                 claim = new FailoverRegistry.Key(virtualHost, user.name(), connectionId);
                 FailoverRegistry.Key key = claim;

@@ -66,7 +66,7 @@ final class OpenWireProducer extends ParkingProducer {
         this.connection = connection;
         this.dispatcher = connection.dispatcher();
         this.id = id;
-        this.globalId = connectionId + ":" + id;
+        this.globalId = id + ":" + connection.handshake().failoverId();
         this.windowId = windowBytes > 0 ? new OpenWireWriter().producerId(connectionId, id).toBytes() : null;
     }
 
