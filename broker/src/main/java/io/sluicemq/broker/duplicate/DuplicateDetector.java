@@ -33,13 +33,22 @@ public final class DuplicateDetector {
     /** Restricts the ID of a message that has just been routed to at least one queue to its address. */
     public void scope(Message message, RoutingResult route) {
         // A queue that is deleted and declared again starts without IDs.
-        long queueId = message.exchange().isEmpty() ? route.targets()[0].queue().id() : 0;
+        long queueId = message.exchange().isEmpty() ? incarnation(route.targets()[0]) : 0;
         String address = virtualHost + '\0' + message.exchange() + '\0' + message.routingKey() + '\0' + queueId;
+        if (!message.extraKeys().isEmpty() || !message.hiddenKeys().isEmpty()) {
+            // A message with other keys can reach queues that the earlier one did not.
+            address += '\0' + String.join("\0", message.extraKeys()) + '\0' + String.join("\0", message.hiddenKeys());
+        }
         if (!address.equals(lastAddress)) {
             lastAddress = address;
             lastAddressHash = DuplicateId.of(address).high();
         }
         message.duplicateId(message.duplicateId().within(lastAddressHash));
+    }
+
+    /** Queues have no IDs in a broker without a journal. */
+    private static long incarnation(QueueProxy target) {
+        return target.queue().id() == 0 ? System.identityHashCode(target) : target.queue().id();
     }
 
     /**

@@ -134,4 +134,31 @@ class DuplicateDetectionTest {
 
         assertThat(client.consumes("q", 0).texts()).containsExactly("a", "b", "c");
     }
+
+    @Test
+    void shouldNotWithholdAMessageFromTheQueuesOfItsOtherKeys() {
+        client.declaresDurable("q", Map.of());
+        client.declaresDurable("other", Map.of());
+        publish("a");
+        Message first = message("q", "a");
+
+        for (int i = 0; i < 2; i++) {
+            client.publishes(new Message(
+                            first.format(), "", "q", List.of("other"), first.header(), first.body(), true, 0,
+                            Message.NO_TTL, null)
+                    .duplicateId(DuplicateId.of("a")));
+        }
+
+        assertThat(client.depth("other")).isOne();
+    }
+
+    @Test
+    void shouldForgetTheIdsOfADeletedQueueWithoutAJournal() {
+        client = new TestBroker(2).connect(1);
+        for (int i = 0; i < 2; i++) {
+            client.declares("q", Map.of());
+            publish("a").result();
+            assertThat(client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)).result()).isOne();
+        }
+    }
 }
