@@ -12,7 +12,7 @@ import io.sluicemq.server.SlowConsumerOptions;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import javax.jms.Connection;
 import javax.jms.JMSException;
@@ -61,9 +61,15 @@ class QpidAckModeSlowConsumerTest {
         BlockingQueue<JMSException> problems = QpidClient.problems(connection);
         connection.start();
         AMQSession<?, ?> session = (AMQSession<?, ?>) connection.createSession(false, NO_ACKNOWLEDGE);
-        CompletableFuture<Boolean> resume = new CompletableFuture<>();
+        CountDownLatch resume = new CountDownLatch(1);
         session.createConsumer(session.createTopic("BURL:topic://amq.topic/prices/"))
-                .setMessageListener(_ -> resume.join());
+                .setMessageListener(_ -> {
+                    try {
+                        resume.await();
+                    } catch (InterruptedException sessionClosed) {
+                        Thread.currentThread().interrupt();
+                    }
+                });
         try {
             publish();
             InteropFixture.until("suspended", session::isSuspended);
@@ -72,7 +78,7 @@ class QpidAckModeSlowConsumerTest {
 
             expectDisconnection(problems);
         } finally {
-            resume.complete(true);
+            resume.countDown();
         }
         close(connection);
     }
