@@ -719,7 +719,7 @@ public final class ServerSession
 
     @Override
     public XaSession openXa() {
-        return new ServerXaSession(host.xa(), this, context, user());
+        return new ServerXaSession(host.xa(), this, context, user(), budget);
     }
 
     @Override

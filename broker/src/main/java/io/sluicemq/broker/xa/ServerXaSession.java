@@ -1,5 +1,7 @@
 package io.sluicemq.broker.xa;
 
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.ConnectionMemory;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
@@ -21,10 +23,14 @@ import java.util.function.Predicate;
 @LoopOwned
 public final class ServerXaSession implements XaSession {
 
+    /** A participant outlives its branch until the client ends it, so the limit for branches does not bound it. */
+    private static final long PARTICIPANT_BYTES = 1024;
+
     final XaResourceManager manager;
     final LocalTransaction.Owner owner;
     final LoopContext here;
     private final String user;
+    private final ConnectionMemory memory;
     private final Map<XaId, XaParticipant> participants = new LinkedHashMap<>();
     /** The branches that this session is preparing, which may wait for capacity. */
     private final List<XaId> preparing = new ArrayList<>(0);
@@ -32,7 +38,9 @@ public final class ServerXaSession implements XaSession {
     private XaId current;
     private boolean closed;
 
-    public ServerXaSession(XaResourceManager manager, LocalTransaction.Owner owner, LoopContext here, String user) {
+    public ServerXaSession(XaResourceManager manager, LocalTransaction.Owner owner, LoopContext here, String user,
+            ConnectionMemory memory) {
+        this.memory = memory;
         this.manager = manager;
         this.owner = owner;
         this.here = here;
@@ -42,6 +50,10 @@ public final class ServerXaSession implements XaSession {
     @Override
     public void start(XaId xid, StartMode mode, long timeoutMillis, Consumer<XaResult> callback) {
         XaParticipant existing = participants.get(xid);
+        if (existing == null && memory.reserve(PARTICIPANT_BYTES) instanceof BrokerError refusal) {
+            reply(callback).accept(new XaResult(XaResult.Code.XAER_RMERR, XaParticipant.describe(refusal)));
+            return;
+        }
         XaParticipant participant = existing != null ? existing : new XaParticipant(this, xid);
         participants.put(xid, participant);
         participant.associations++;
@@ -80,8 +92,9 @@ public final class ServerXaSession implements XaSession {
     }
 
     void removeIfUnused(XaParticipant participant) {
-        if (participant.associations == 0 && participant.isCompleted()) {
-            participants.remove(participant.xid, participant);
+        if (participant.associations == 0 && participant.isCompleted()
+                && participants.remove(participant.xid, participant) && !closed) {
+            memory.adjust(-PARTICIPANT_BYTES);
         }
     }
 
@@ -207,6 +220,7 @@ public final class ServerXaSession implements XaSession {
 
     @Override
     public void close() {
+        memory.adjust(closed ? 0 : -PARTICIPANT_BYTES * participants.size());
         closed = true;
         preparing.forEach(xid -> fail(xid, "the session that was preparing it closed"));
         participants.values().forEach(each -> withBranch(each, branch -> branch.onSessionClosed(each)));

@@ -83,7 +83,7 @@ final class XaParticipant {
         transaction.admit(!onePhase, result -> hold(branch, result, held), error -> failed.accept(describe(error)));
     }
 
-    private static String describe(BrokerError error) {
+    static String describe(BrokerError error) {
         return switch (error) {
             case BrokerError.AddressFull full -> "address '" + full.address() + "' is full: " + full.reason();
             case BrokerError.LimitReached limit ->

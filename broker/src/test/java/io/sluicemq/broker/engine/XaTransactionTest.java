@@ -389,4 +389,37 @@ class XaTransactionTest {
         end();
         expect(expected, done -> xa.prepare(XID, done));
     }
+
+    @ParameterizedTest
+    @CsvSource({"true,true", "true,false", "false,true", "false,false"})
+    void shouldCompleteABranchWhoseQueuesWereDeleted(boolean commit, boolean restart) {
+        prepare(SETUP);
+        for (String queue : List.of("a", "in")) {
+            client.<Long>asks(reply -> client.client.deleteQueue(queue, false, false, reply)).result();
+            client.declaresDurable(queue, Map.of());
+        }
+        broker.checkpoint();
+        if (restart) {
+            use(broker.crashAndReopen());
+        }
+        expect(Code.XA_OK, done -> complete(commit, done));
+        assertThat(drain("a")).isEmpty();
+        assertThat(drain("in")).isEmpty();
+        assertThat(drain("b")).hasSize(commit ? 2 : 0);
+        assertThat(broker.retainedRecords()).isZero();
+        assertThat(broker.counters().unsettledMessages()).isZero();
+    }
+
+    @Test
+    void shouldChargeAnAssociationThatOutlivesItsBranch() {
+        use(JournaledTestBroker.open(SETUP));
+        broker.engine.connectionMemory().limit(broker.engine.connectionMemory().used() + 1024);
+        expect(Code.XA_OK, done -> xa.start(XID, StartMode.NEW, 1, done));
+        broker.advanceMillis(100);
+        expect(Code.XA_RBTIMEOUT, done -> xa.prepare(XID, done));
+        XaId next = XaId.parse("1-aa-02");
+        expect(Code.XAER_RMERR, done -> xa.start(next, StartMode.NEW, 0, done));
+        expect(Code.XAER_NOTA, done -> xa.end(XID, EndMode.SUCCESS, done));
+        expect(Code.XA_OK, done -> xa.start(next, StartMode.NEW, 0, done));
+    }
 }
