@@ -131,7 +131,7 @@ final class Authorizer {
         String destination = binding.destination();
         boolean writes = permissions().allows(Permission.WRITE, destination)
                 || (binding.toExchange() ? ownTopics.contains(destination) : isOwn(destination));
-        if (!writes) {
+        if (!writes || DeferralQueue.isName(destination)) {
             return deny(Permission.WRITE, binding.toExchange() ? Kind.EXCHANGE : Kind.QUEUE, destination);
         }
         return bindFrom(binding.source(), binding.routingKey());
@@ -201,6 +201,9 @@ final class Authorizer {
     }
 
     private boolean mayRead(String queue) {
+        if (DeferralQueue.isName(queue) && !(session instanceof ServerSession server && server.isAdmin())) {
+            return false; // a consumer would take the messages of another address
+        }
         return permissions().allows(Permission.READ, queue) || isOwn(queue) || isReadableSubscription(queue);
     }
 

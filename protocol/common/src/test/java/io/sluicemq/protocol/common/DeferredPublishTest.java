@@ -15,6 +15,7 @@ import io.sluicemq.protocol.common.address.PublishDestination;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -70,6 +71,9 @@ class DeferredPublishTest {
         advance(Duration.ofMinutes(10));
         String deferral = "amq.deferred." + (topic ? "topic.a" : "queue.a");
         assertThat(client.session().addresses().queueExists(deferral)).isTrue();
+        List<BrokerError> errors = new ArrayList<>();
+        client.run(() -> client.session().get(deferral, true, Callback.of(_ -> {}, errors::add)));
+        assertThat(errors).singleElement().isInstanceOf(BrokerError.AccessRefused.class);
         for (int number : confirmed) {
             assertThat(client.ready(queue)).isOne();
             Delivery delivery = client.result(callback -> client.session().get(queue, true, callback));
@@ -78,5 +82,25 @@ class DeferredPublishTest {
         }
         advance(Duration.ofMinutes(10));
         assertThat(client.session().addresses().queueExists(deferral)).isFalse();
+    }
+
+    @Test
+    void shouldNotOvertakeABlockedPublishWhenAnotherProducerIsDeferred() {
+        JmsDestination destination = new JmsDestination("a", false, false);
+        String queue = client.source(destination, null).queue();
+        PublishDestination to = client.result(callback -> client.addresses().resolve(destination, callback));
+        client.run(() -> client.session().deferBlockedPublishes(DELAY));
+        send(to, 1, true);
+        send(to, 2, true);
+        advance(DELAY.dividedBy(2));
+        send(to, 3, false);
+        advance(DELAY.dividedBy(2).plusSeconds(1));
+        send(to, 4, false);
+        advance(DELAY);
+        assertThat(confirmed).containsExactly(1, 2, 3, 4);
+        for (int number : confirmed) {
+            Delivery delivery = client.result(callback -> client.session().get(queue, true, callback));
+            assertThat(delivery.message().body()).hasSize(number);
+        }
     }
 }
