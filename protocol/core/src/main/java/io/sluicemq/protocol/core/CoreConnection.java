@@ -43,6 +43,9 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
     private static final int VERSION = 136;
     private static final int MIN_ARTEMIS_VERSION = 129;
 
+    /** From this version, a client with a confirmation window requests a response to each send. */
+    private static final int SEND_RESPONSE_VERSION = 130;
+
     private static final int MAX_HANDSHAKE_PACKET_BYTES = 16 * 1024;
 
     /** Only messages can be larger. They leave the input buffer as they arrive, so that they count as memory. */
@@ -63,6 +66,13 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
     private @Nullable CoreNames names;
     private int failedLogins;
     private long lastMessageId;
+    private boolean awaitsSessionMemory;
+
+    /** Whether the next session replaces one from the client's previous connection. */
+    private boolean reattachRefused;
+
+    /** Whether a session has claimed the client ID of the client's previous connection. */
+    boolean clientIdRestored;
 
     CoreConnection(TransportConnection transport, ProtocolContext context) {
         super(transport, context, LOG);
@@ -119,8 +129,10 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
             throw new MalformedPacketException("packet of " + length + " bytes; the limit is " + limit);
         }
         if (length > MAX_BUFFERED_PACKET_BYTES) {
+            if (!beginLargePacket(length)) {
+                return false;
+            }
             in.readerIndex(start);
-            largePacket.begin(length);
         } else if (in.writerIndex() - start >= length) {
             in.readerIndex(start + length);
             onPacket(new PacketReader(in, start, length));
@@ -128,6 +140,30 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
             return false;
         }
         return true;
+    }
+
+    /** A packet must not wait for the memory of a large message that cannot finish until the packet has been read. */
+    private boolean beginLargePacket(int length) {
+        boolean reserved = hasLargeMessageReservation();
+        awaitsSessionMemory =
+                !reserved && sessions.values().stream().anyMatch(each -> each.sends.largeBody.awaitsReservation());
+        if (awaitsSessionMemory) {
+            onWaiting();
+        } else {
+            largePacket.begin(length, !reserved);
+        }
+        return !awaitsSessionMemory;
+    }
+
+    boolean hasLargeMessageReservation() {
+        return sessions.values().stream().anyMatch(each -> each.sends.largeBody.hasReservation());
+    }
+
+    void onSessionMemoryWaitEnded() {
+        if (awaitsSessionMemory) {
+            awaitsSessionMemory = false;
+            onWaitEnded();
+        }
     }
 
     private long maxPacketBytes(byte type) {
@@ -151,6 +187,9 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
     private void onPacket(PacketReader in) {
         byte type = in.int8();
         long channel = in.int64();
+        if (type == PacketType.PACKETS_CONFIRMED) {
+            return; // the broker never resends packets, and a reconnecting client sends this even before its login
+        }
         if (channel == PING_CHANNEL || channel == LOGIN_CHANNEL) {
             onControlPacket(type, in);
         } else if (!running()) {
@@ -171,8 +210,10 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
             case PacketType.CHECK_FOR_FAILOVER ->
                 packet(PacketType.CHECK_FOR_FAILOVER_REPLY, LOGIN_CHANNEL).bool(true).end();
             // The client then creates its sessions and consumers again.
-            case PacketType.REATTACH_SESSION ->
+            case PacketType.REATTACH_SESSION -> {
+                reattachRefused = true;
                 packet(PacketType.REATTACH_SESSION_RESPONSE, LOGIN_CHANNEL).int32(-1).bool(false).end();
+            }
             case PacketType.CREATE_SESSION, PacketType.CREATE_SESSION_V2 -> createSession(in);
             case PacketType.DISCONNECT, PacketType.DISCONNECT_V2, PacketType.DISCONNECT_V3 -> onPeerClose();
             default -> {
@@ -258,8 +299,14 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
                 ? new BrokerError.LimitReached("sessions", transport().name(), session().virtualHost(), limit)
                 : admitChannel();
         if (refusal == null) {
-            sessions.put(options.channel(), new CoreSession(this, options));
-            packet(PacketType.CREATE_SESSION_RESPONSE, LOGIN_CHANNEL).int32(VERSION).end();
+            // Artemis 2.57 does not try to reattach. A wrong guess delays confirmations by one packet, which is harmless
+            // for a client that gets a response to each send.
+            boolean recovering = reattachRefused || options.version() >= SEND_RESPONSE_VERSION;
+            sessions.put(options.channel(), new CoreSession(this, options, recovering));
+            reattachRefused = false;
+            // After a reconnect, the client reports this version as its own.
+            int version = Math.min(VERSION, options.version());
+            packet(PacketType.CREATE_SESSION_RESPONSE, LOGIN_CHANNEL).int32(version).end();
         } else {
             refuse(CoreError.of(refusal));
         }
@@ -267,6 +314,10 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
 
     private void refuse(CoreError error) {
         packet(PacketType.EXCEPTION, LOGIN_CHANNEL).int32(error.code()).nullableString(error.text()).end();
+    }
+
+    boolean hasOneSession() {
+        return sessions.size() == 1;
     }
 
     void onSessionReleased(long channel) {

@@ -83,13 +83,9 @@ final class CoreProducer extends ParkingProducer {
 
     // ---- credit
 
-    void requestCredit(int bytes, boolean urgent) {
+    void requestCredit(int bytes) {
         owedBytes = (int) Math.min(Integer.MAX_VALUE, (long) owedBytes + bytes);
-        if (urgent) {
-            grant();
-        } else {
-            grantIfPossible();
-        }
+        grantIfPossible();
     }
 
     private void grantIfPossible() {
@@ -105,9 +101,10 @@ final class CoreProducer extends ParkingProducer {
     }
 
     /** Pays in full, because a client with too little credit waits without asking again. */
-    private void grant() {
+    void grant() {
         if (owedBytes > 0 && isOpen()) {
             session.packet(rejected ? PacketType.FAIL_CREDITS : PacketType.CREDITS).int32(owedBytes).simpleString(address).end();
+            session.sends.onCreditGranted(address, rejected);
             owedBytes = 0;
             rejected = false;
         }

@@ -3,10 +3,12 @@ package io.sluicemq.protocol.core;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.Message;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
+import io.sluicemq.protocol.common.producer.LargeMessageReservation;
 import io.sluicemq.protocol.core.codec.MalformedPacketException;
 import io.sluicemq.protocol.core.codec.PacketReader;
 import io.sluicemq.protocol.core.message.CoreHeader;
@@ -15,6 +17,7 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -25,11 +28,12 @@ final class CoreSendHandler implements BodyAssembler.Listener {
     private static final int EVICTION_INTERVAL = 64;
 
     private static final int PRODUCER_BYTES = 2048;
+    private static final long DEADLOCK_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final CoreSession session;
     private final CoreConnection connection;
     private final Map<String, CoreProducer> producers = new LinkedHashMap<>(0);
-    private final BodyAssembler largeBody;
+    final BodyAssembler largeBody;
 
     private @Nullable IncomingCoreMessage large;
 
@@ -39,6 +43,13 @@ final class CoreSendHandler implements BodyAssembler.Listener {
     /** HornetQ omits the address if it is the first to which the session tried to send. */
     private @Nullable String defaultAddress;
 
+    /** The address of a send that failed in the client, which may have made it the default address. */
+    private @Nullable String failedAddress;
+
+    /** Whether credit was granted after the first chunk of the current large message. */
+    private boolean largeCredited;
+
+    private Loop.@Nullable Timer deadlockTimer;
     private int addedProducers;
     private int incompleteSends;
     private @Nullable Runnable onComplete;
@@ -79,14 +90,37 @@ final class CoreSendHandler implements BodyAssembler.Listener {
     }
 
     void onCreditRequest(int bytes, String address) {
-        // A large message holds reserved memory, so it must be able to finish.
-        producer(address).requestCredit(Math.max(0, bytes), large != null && address.equals(large.address()));
+        producer(address).requestCredit(Math.max(0, bytes));
+        creditLargeMessage();
+    }
+
+    void onCreditGranted(String address, boolean failsSend) {
+        largeCredited |= large != null && largeBody.receivedBytes() > 0 && address.equals(large.address());
+        if (failsSend) {
+            failedAddress = address;
+        }
+    }
+
+    /**
+     * Lets a large message finish, because it holds memory. It must first wait for credit once; otherwise credit would
+     * never stop a producer of large messages.
+     */
+    private void creditLargeMessage() {
+        if (large instanceof IncomingCoreMessage message) {
+            long maxWaitingBytes = Math.min(
+                    LargeMessageReservation.THRESHOLD_BYTES,
+                    connection.inbound().hasAlarm() ? connection.session().fairShareBytes() : Long.MAX_VALUE);
+            if (largeCredited || largeBody.receivedBytes() > maxWaitingBytes) {
+                producer(message.address()).grant();
+            }
+        }
     }
 
     void onSend(PacketReader in) {
         IncomingCoreMessage message = IncomingCoreMessage.read(in, connection.dialect());
-        if (defaultAddress == null) {
-            defaultAddress = message.address();
+        // The client treats a compressed message as large, and a large message never sets the default address.
+        if (defaultAddress == null && !message.header().isCompressed()) {
+            defaultAddress = message.address() == null ? failedAddress : message.address();
         }
         CoreProducer producer = producer(message.address() == null ? defaultAddress : message.address());
         new Send(producer, CoreSession.readCall(in)).start(message, checkSize(message.body().length));
@@ -140,6 +174,7 @@ final class CoreSendHandler implements BodyAssembler.Listener {
                     .start(new IncomingCoreMessage(first.address(), header, body), largeFailure);
             endLargeMessage();
         } else {
+            creditLargeMessage();
             session.respond(call);
         }
     }
@@ -149,6 +184,7 @@ final class CoreSendHandler implements BodyAssembler.Listener {
             connection.inbound().addPartialBytes(-large.header().bytes().length);
         }
         large = null;
+        largeCredited = false;
         largeFailure = null;
         largeBody.release();
     }
@@ -156,12 +192,26 @@ final class CoreSendHandler implements BodyAssembler.Listener {
     @Override
     public void onWaiting() {
         session.commands.beginRequest();
+        deadlockTimer = connection.loop().schedule(DEADLOCK_NANOS, this::checkDeadlock);
+    }
+
+    /** Without a window, this session's chunks can pause reading while another session holds the memory. */
+    private void checkDeadlock() {
+        if (connection.inbound().isPausedByParkedCommands() && connection.hasLargeMessageReservation()) {
+            onFailed("concurrent large messages exceed limits.message-memory; use the default producerWindowSize");
+        } else {
+            deadlockTimer = connection.loop().schedule(DEADLOCK_NANOS, this::checkDeadlock);
+        }
     }
 
     /** Continues in a later task, because the current chunk may still be in progress. */
     @Override
     public void onWaitEnded() {
-        connection.loop().execute(session.commands::endRequest);
+        Objects.requireNonNull(deadlockTimer).cancel();
+        connection.loop().execute(() -> {
+            session.commands.endRequest();
+            connection.onSessionMemoryWaitEnded();
+        });
     }
 
     @Override

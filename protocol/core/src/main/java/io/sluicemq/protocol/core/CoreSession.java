@@ -3,6 +3,7 @@ package io.sluicemq.protocol.core;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.ConnectionDetails;
 import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.CommandQueue;
 import io.sluicemq.protocol.common.connection.ProtocolChannel;
@@ -28,6 +29,7 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
     private static final int CORRELATED_COMMIT_VERSION = 132;
 
     private static final int PARKED_OVERHEAD_BYTES = 64;
+    private static final String CLIENT_ID_KEY = "jms-client-id";
 
     record ParkedPacket(byte type, byte[] fields) {}
 
@@ -45,10 +47,11 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
     private boolean closedByClient;
     private boolean holdsClientId;
 
-    /** Whether the client is creating its consumers again after a reconnect. It does not number those packets. */
+    /** Whether the client may be restoring the session after a reconnect. It does not number those packets. */
     private boolean recovering;
 
-    CoreSession(CoreConnection connection, CoreSessionOptions options) {
+    CoreSession(CoreConnection connection, CoreSessionOptions options, boolean recovering) {
+        this.recovering = recovering;
         this.connection = connection;
         this.options = options;
         this.commands = new CommandQueue<>(connection, this);
@@ -64,8 +67,8 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
     // ---- input
 
     void onPacket(byte type, PacketReader in) {
-        if (!open || type == PacketType.PACKETS_CONFIRMED) {
-            return; // the broker never resends packets
+        if (!open) {
+            return;
         }
         if (commands.mustWait()) {
             commands.park(new ParkedPacket(type, in.bytes(in.remaining())));
@@ -86,11 +89,8 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
     /** Handlers read all fields before they begin a request, because reading a field can throw. */
     private void execute(byte type, PacketReader in) {
         confirmations.onPacket(PacketWriter.HEADER_BYTES + in.remaining());
-        if (recovering && (type == PacketType.CONSUMER_CREDITS || type == PacketType.FORCE_DELIVERY || type == PacketType.START)) {
-            confirmations.exclude();
-            recovering = type != PacketType.START;
-        } else {
-            recovering = false;
+        if (recovering) {
+            trackRecovery(type);
         }
         switch (type) {
             case PacketType.SEND -> sends.onSend(in);
@@ -124,6 +124,20 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
         }
     }
 
+    /** Counting a packet that the client did not number would confirm every later send too early. */
+    private void trackRecovery(byte type) {
+        switch (type) {
+            case PacketType.CONSUMER_CREDITS, PacketType.FORCE_DELIVERY, PacketType.START -> {
+                confirmations.exclude();
+                recovering = type != PacketType.START;
+            }
+            case PacketType.CREATE_QUEUE, PacketType.CREATE_QUEUE_V2, PacketType.CREATE_CONSUMER, PacketType.XA_FAILED -> {
+                // Their handlers exclude them.
+            }
+            default -> recovering = false;
+        }
+    }
+
     /** Reads the flag that requests a response, and the correlation ID if one follows. */
     static long readCall(PacketReader in) {
         if (!in.bool()) {
@@ -141,23 +155,35 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
 
     /** Returns the call of a packet that omits its response only when the client repeats it after a reconnect. */
     long creationCall(boolean requiresResponse) {
-        if (!requiresResponse) {
-            recovering = true;
+        if (requiresResponse) {
+            recovering = false;
+        } else {
             confirmations.exclude();
         }
         return requiresResponse ? UNCORRELATED : NO_RESPONSE;
     }
 
     private void addMetadata(PacketReader in) {
-        if (in.string().equals("jms-session")) {
+        String key = in.string();
+        String value = in.string();
+        long call = creationCall(in.bool());
+        if (key.equals("jms-session")) {
             connection.names().onJmsSession();
+        } else if (key.equals(CLIENT_ID_KEY) && call == NO_RESPONSE && !connection.clientIdRestored) {
+            restoreClientId(PacketReader.checkName(value));
         }
-        in.string();
-        respond(creationCall(in.bool()));
+        respond(call);
+    }
+
+    /** A refusal is only logged, because the client's previous connection holds the ID until it times out. */
+    private void restoreClientId(String id) {
+        connection.clientIdRestored = true;
+        connection.session().claimClientId(id, commands.<@Nullable Void>request(_ -> {}, error -> connection.log()
+                .log(LogEvent.SESSION_ERROR, "Cannot restore the client ID: {}", CoreError.of(error).text())));
     }
 
     private void claimClientId(String key, String id) {
-        if (key.equals("jms-client-id")) {
+        if (key.equals(CLIENT_ID_KEY)) {
             connection.session().claimClientId(id, this.<@Nullable Void>request(UNCORRELATED, _ -> {
                 holdsClientId = true;
                 respond(UNCORRELATED);
@@ -253,7 +279,7 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
             consumers.cancelAll(Outcome.REQUEUED);
             transaction.rollback();
             xa.close();
-            if (holdsClientId && closedByClient) {
+            if (closedByClient && (holdsClientId || (connection.clientIdRestored && connection.hasOneSession()))) {
                 connection.session().releaseClientId(Callback.always(begin(NO_RESPONSE)));
             }
         });

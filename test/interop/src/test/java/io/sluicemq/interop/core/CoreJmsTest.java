@@ -187,4 +187,30 @@ class CoreJmsTest extends CoreTestBase {
         assertThat(receive(consumer)).isEqualTo("2");
         assertThat(consumer.receiveNoWait()).isNull();
     }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldCommitAndKeepTheClientIdAfterAReconnect(CoreClient client) throws Exception {
+        Connection connection = connect(client, Map.of("ReconnectAttempts", 1000, "RetryInterval", 50L));
+        connection.setClientID("id");
+        connection.start();
+        Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
+        restartAndReconnect(connection);
+        send(session, session.createQueue("q"), "after");
+        session.commit();
+        assertThat(receive(session.createConsumer(session.createQueue("q")))).isEqualTo("after");
+        session.close();
+        assertThatThrownBy(() -> connect(client, Map.of()).setClientID("id")).isInstanceOf(InvalidClientIDException.class);
+        connection.close();
+        connect(client, Map.of()).setClientID("id");
+    }
+
+    @Test
+    void shouldNotTakeTheDefaultAddressFromACompressedMessage() throws Exception {
+        Session session = session(CoreClient.HORNETQ, Map.of("CompressLargeMessage", true));
+        send(session, session.createQueue("large"), "L".repeat(200_000));
+        send(session, session.createQueue("small"), "1", "2");
+        MessageConsumer consumer = session.createConsumer(session.createQueue("small"));
+        assertThat(List.of(receive(consumer), receive(consumer))).containsExactly("1", "2");
+    }
 }

@@ -1,6 +1,7 @@
 package io.sluicemq.interop.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.interop.contract.CoreClient;
 import io.sluicemq.server.SluiceMQ;
@@ -47,6 +48,15 @@ abstract class CoreTestBase {
         int port = server.amqpPort();
         server.close();
         listen(port);
+    }
+
+    /** The connection must have no consumers. */
+    void restartAndReconnect(Connection connection) throws Exception {
+        Session witness = connection.createSession();
+        witness.createConsumer(witness.createQueue("witness"));
+        restart();
+        await().until(() -> server.counters().consumers() == 1);
+        connection.createSession().close(); // waits until the client has restored all sessions
     }
 
     @AfterEach

@@ -6,13 +6,19 @@ import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.interop.contract.CoreClient;
+import jakarta.jms.CompletionListener;
 import jakarta.jms.Connection;
+import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSException;
+import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import jakarta.jms.Topic;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.SequenceInputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -20,11 +26,13 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The example of the HornetQ User Guide, 17.2, "Producer flow control", with the HornetQ client. */
@@ -181,5 +189,89 @@ class ProducerCreditsTest extends CoreTestBase {
         assertThat(address("amq.deferred.queue." + NAME).usedMessages()).isPositive();
         receiveInOrder(consumers("queue"), 40);
         assertWithinLimit();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldStopAProducerOfLargeMessages(CoreClient client) throws Exception {
+        start("address-settings: [{match: exampleQueue, max-size-bytes: 200000, address-full-policy: BLOCK}]");
+        Session session = session(client, Map.of());
+        MessageProducer producer = session.createProducer(session.createQueue(NAME));
+        producer.setDeliveryMode(DeliveryMode.NON_PERSISTENT);
+        AtomicInteger sent = new AtomicInteger();
+        FutureTask<Void> sending = new FutureTask<>(() -> {
+            for (; sent.get() < 10; sent.incrementAndGet()) {
+                producer.send(session.createTextMessage("x".repeat(52_000))); // the last chunk needs little credit
+            }
+            return null;
+        });
+        Thread.ofPlatform().daemon().start(sending);
+        awaitBlocked();
+        MessageConsumer consumer = consumers("queue").getFirst();
+        for (int received = 0; received < 10; received++) {
+            assertThat(sent).as("one in the queue and one blocked").hasValueLessThanOrEqualTo(received + 2);
+            receive(consumer);
+        }
+        sending.get();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldNotConfirmABlockedSendAfterAReconnect(CoreClient client) throws Exception {
+        start("address-settings: [{match: exampleQueue, max-size-bytes: 6000, address-full-policy: BLOCK}]");
+        Connection connection =
+                connect(client, Map.of("ReconnectAttempts", 1000, "RetryInterval", 50L, "ConfirmationWindowSize", 1 << 20));
+        connection.start();
+        Session session = connection.createSession();
+        restartAndReconnect(connection);
+        AtomicInteger confirmed = new AtomicInteger();
+        MessageProducer producer = session.createProducer(session.createQueue(NAME));
+        for (int i = 0; i < 2; i++) {
+            producer.send(session.createTextMessage(i + TEXT), new CompletionListener() {
+                @Override
+                public void onCompletion(Message message) {
+                    confirmed.incrementAndGet();
+                }
+
+                @Override
+                public void onException(Message message, Exception error) {
+                    confirmed.set(Integer.MIN_VALUE);
+                }
+            });
+        }
+        await().until(() -> confirmed.get() > 0);
+        List<MessageConsumer> consumers = consumers("queue");
+        assertThat(confirmed).hasValue(1);
+        receiveInOrder(consumers, 2);
+        await().until(() -> confirmed.get() == 2);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {DEFAULT_WINDOW, -1})
+    void shouldReceiveChunksThatAreThemselvesLarge(int window) throws Exception {
+        start("limits: {message-memory: 64MiB}");
+        Session session = session(CoreClient.ARTEMIS, Map.of("MinLargeMessageSize", 1_100_000, "ProducerWindowSize", window));
+        session.createProducer(session.createQueue(NAME)).send(session.createTextMessage("x".repeat(1_200_000)));
+        assertThat(receive(session.createConsumer(session.createQueue(NAME))).length()).isEqualTo(1_200_000);
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldCloseAConnectionWhoseLargeMessagesBlockEachOther() throws Exception {
+        start("limits: {message-memory: 16MiB}");
+        Connection connection = connect(CoreClient.ARTEMIS, Map.of("ProducerWindowSize", -1));
+        Session first = connection.createSession();
+        Session second = connection.createSession();
+        MessageProducer blocked = second.createProducer(second.createQueue(NAME));
+        Message unfinished = first.createBytesMessage();
+        InputStream failing = InputStream.nullInputStream();
+        failing.close();
+        unfinished.setObjectProperty(
+                "JMS_AMQ_InputStream", new SequenceInputStream(new ByteArrayInputStream(new byte[1_200_000]), failing));
+        assertThatThrownBy(() -> first.createProducer(first.createQueue(NAME)).send(unfinished)).isInstanceOf(JMSException.class);
+        String text = "x".repeat(1_300_000);
+        assertThatThrownBy(() -> blocked.send(second.createTextMessage(text))).isInstanceOf(JMSException.class);
+        Session other = session(CoreClient.ARTEMIS, Map.of());
+        other.createProducer(other.createQueue(NAME)).send(other.createTextMessage(text));
     }
 }

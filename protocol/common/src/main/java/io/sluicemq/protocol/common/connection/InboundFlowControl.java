@@ -154,6 +154,10 @@ public final class InboundFlowControl {
         }
     }
 
+    public boolean isPausedByParkedCommands() {
+        return pauses.has(Reason.PARKED);
+    }
+
     private long parkedLimit() {
         return Math.min(connection.limits().maxParkedBytes(), connection.session().fairShareBytes());
     }

@@ -45,6 +45,7 @@ public final class BodyAssembler {
     private int declaredBytes;
     private int receivedBytes;
     private int chargedBytes;
+    private boolean reserves;
     private @Nullable LargeMessageReservation reservation;
 
     public BodyAssembler(ProtocolConnection connection, Listener listener) {
@@ -54,13 +55,27 @@ public final class BodyAssembler {
 
     /** Starts a body of the given length in bytes, or of {@link #UNKNOWN_LENGTH}. */
     public void begin(int length) {
+        begin(length, true);
+    }
+
+    /** @param reserve false if waiting could deadlock, because another body on the connection {@link #hasReservation} */
+    public void begin(int length, boolean reserve) {
         declaredBytes = length;
         receivedBytes = 0;
-        if (length > LargeMessageReservation.THRESHOLD_BYTES) {
+        reserves = reserve;
+        if (reserve && length > LargeMessageReservation.THRESHOLD_BYTES) {
             reserve();
         } else if (length > 0 && length <= MAX_PREALLOCATED_BYTES && charge(length)) {
             body = new byte[length];
         }
+    }
+
+    public boolean hasReservation() {
+        return reservation != null && !reservation.isWaiting();
+    }
+
+    public boolean awaitsReservation() {
+        return reservation != null && reservation.isWaiting();
     }
 
     public int receivedBytes() {
@@ -87,7 +102,7 @@ public final class BodyAssembler {
         }
         in.getBytes(index, body, receivedBytes, length);
         receivedBytes += length;
-        if (receivedBytes > LargeMessageReservation.THRESHOLD_BYTES && reservation == null) {
+        if (receivedBytes > LargeMessageReservation.THRESHOLD_BYTES && reservation == null && reserves) {
             reserve();
         }
         return true;
