@@ -201,7 +201,11 @@ public final class ServerXaSession implements XaSession {
 
     @Override
     public void recover(Consumer<List<XaId>> callback) {
-        manager.execute(() -> reply(callback).accept(manager.inDoubt(user)));
+        manager.execute(() -> {
+            // A transaction manager discards its decision for a branch that is absent, so the absence must be durable.
+            List<XaId> branches = manager.inDoubt(user);
+            manager.home.whenDurable(() -> reply(callback).accept(branches));
+        });
     }
 
     @Override

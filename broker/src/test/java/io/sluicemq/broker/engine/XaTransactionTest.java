@@ -345,6 +345,20 @@ class XaTransactionTest {
     }
 
     @Test
+    void shouldOmitABranchFromRecoveryOnlyWhenItsOutcomeIsDurable() {
+        prepare(SETUP);
+        broker.pauseDisk();
+        RecordingCallback<Code> commit = ask(done -> xa.commit(XID, false, done));
+        RecordingCallback<List<XaId>> scan = client.asks(reply -> xa.recover(reply::onSuccess));
+        assertThat(scan.done).isFalse();
+
+        broker.resumeDisk();
+
+        assertThat(scan.result()).isEmpty();
+        assertThat(commit.result()).isEqualTo(Code.XA_OK);
+    }
+
+    @Test
     void shouldDiscardTheBranchesOfADeletedVirtualHost() {
         prepare(SETUP);
         broker = broker.crashAndReopen();
