@@ -63,8 +63,20 @@ public record DuplicateId(long scope, long high, long low) {
         return (scope & 1) != 0;
     }
 
-    /** Returns this ID restricted to the address with the given hash. */
-    public DuplicateId within(long addressHash) {
-        return new DuplicateId((isSequence() ? high | 1 : 0) + (addressHash << 1), high, low);
+    /** Returns the hash that identifies a virtual host's IDs. */
+    public static int hashOfVirtualHost(String name) {
+        return (int) of(name).low;
+    }
+
+    /** Returns this ID restricted to an address. The virtual host's hash replaces 32 bits of an application's ID. */
+    public DuplicateId within(int virtualHostHash, long addressHash) {
+        return isSequence()
+                ? new DuplicateId((high | 1) + (addressHash << 1), high, low)
+                : new DuplicateId(addressHash << 1, ((long) virtualHostHash << 32) | (high & 0xffffffffL), low);
+    }
+
+    /** Returns the hash that {@link #within} stored in an application's ID. */
+    public int virtualHostHash() {
+        return (int) (high >> 32);
     }
 }

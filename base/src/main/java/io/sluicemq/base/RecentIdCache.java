@@ -6,6 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -76,6 +77,13 @@ public final class RecentIdCache<K> {
                 scopes.pollFirstEntry();
             }
         }
+    }
+
+    /** Removes each scope whose oldest ID matches, and returns whether there was one. */
+    public synchronized boolean removeScopes(Predicate<K> filter) {
+        boolean removed = scopes.values().removeIf(ids -> filter.test(ids.sequencedKeySet().getFirst()));
+        size = scopes.values().stream().mapToLong(Map::size).sum();
+        return removed;
     }
 
     /** Returns the estimated heap size. */

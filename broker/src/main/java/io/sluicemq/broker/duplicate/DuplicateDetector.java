@@ -22,6 +22,7 @@ public final class DuplicateDetector {
     private final LoopContext context;
     private final String virtualHost;
 
+    private int virtualHostHash;
     private String lastAddress;
     private long lastAddressHash;
 
@@ -39,11 +40,14 @@ public final class DuplicateDetector {
             // A message with other keys can reach queues that the earlier one did not.
             address += '\0' + String.join("\0", message.extraKeys()) + '\0' + String.join("\0", message.hiddenKeys());
         }
+        if (lastAddress == null) {
+            virtualHostHash = DuplicateId.hashOfVirtualHost(virtualHost);
+        }
         if (!address.equals(lastAddress)) {
             lastAddress = address;
             lastAddressHash = DuplicateId.of(address).high();
         }
-        message.duplicateId(message.duplicateId().within(lastAddressHash));
+        message.duplicateId(message.duplicateId().within(virtualHostHash, lastAddressHash));
     }
 
     /** Queues have no IDs in a broker without a journal. */

@@ -159,10 +159,25 @@ public final class BrokerEngine implements LinkBroker {
             return CompletableFuture.completedFuture(null);
         }
         return VirtualHostDeletion.run(host, List.of(contexts), this::accessChanged)
+                .thenCompose(_ -> removeDuplicateIds(name))
                 .thenCompose(_ -> onLoop(homeLoop(), () -> {
                     hosts.remove(name, host);
                     linkQueues.remove(host);
                 }));
+    }
+
+    /** A later virtual host with this name must accept the same IDs. The checkpoint prevents their recovery. */
+    private CompletableFuture<Void> removeDuplicateIds(String virtualHost) {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        homeLoop().execute(() -> {
+            if (contexts[0].duplicateIds.removeVirtualHost(virtualHost) && checkpoints != null) {
+                contexts[0].journal().appendPadding(); // the last checkpoint may be at the end of the journal
+                checkpoints.checkpointNow(() -> done.complete(null));
+            } else {
+                done.complete(null);
+            }
+        });
+        return done;
     }
 
     /** Completes with whether a size limit can take effect: the host must have had one before, or have no queues. */

@@ -48,6 +48,12 @@ public final class DuplicateIdStore {
         }
     }
 
+    /** Removes a virtual host's application IDs, and returns whether it had any. Sequences are never reused. */
+    public boolean removeVirtualHost(String name) {
+        int hash = DuplicateId.hashOfVirtualHost(name);
+        return applicationIds.removeScopes(id -> id.virtualHostHash() == hash);
+    }
+
     public List<DuplicateId> durableIds() {
         List<DuplicateId> all = new ArrayList<>(applicationIds.durableIds());
         all.addAll(sequences.durableIds());

@@ -11,9 +11,11 @@ import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class DuplicateDetectionTest {
     private JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2));
@@ -110,6 +112,49 @@ class DuplicateDetectionTest {
 
         assertThat(client.depth("other")).isOne();
         assertThat(client.consumes("q", 0).texts()).containsExactly("a", "p1", "p2");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldRemoveOnlyTheIdsOfADeletedVirtualHost(boolean restart) {
+        publishToFanout();
+        addVirtualHost("other");
+        deleteVirtualHost("other");
+        publishToFanout();
+        assertThat(client.depth("q")).isOne();
+
+        broker = broker.crashAndReopen(); // a test client fails when it is asked to close
+        deleteVirtualHost("/");
+        assertThat(broker.engine.context(0).duplicateIds.sizeBytes()).isZero();
+        if (restart) {
+            crash();
+        } else {
+            addVirtualHost("/");
+            client = broker.connect(1);
+        }
+        publishToFanout();
+
+        assertThat(client.depth("q")).isOne();
+    }
+
+    private void publishToFanout() {
+        client.declaresDurable("q", Map.of());
+        client.binds("amq.fanout", "q");
+        Message message = TestBroker.persistent("amq.fanout", "", "a").duplicateId(DuplicateId.of("a"));
+        client.publishesConfirmed(message).result();
+    }
+
+    private void addVirtualHost(String name) {
+        complete(broker.engine.addVirtualHost(name, new AddressSettings(List.of()), Map.of()));
+    }
+
+    private void deleteVirtualHost(String name) {
+        complete(broker.engine.deleteVirtualHost(name));
+    }
+
+    private void complete(CompletableFuture<Void> operation) {
+        broker.settle();
+        assertThat(operation).isCompleted();
     }
 
     private RecordingCallback<Void> commit(String... ids) {
