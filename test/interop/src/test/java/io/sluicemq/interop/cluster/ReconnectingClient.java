@@ -22,6 +22,10 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import javax.jms.Session;
+import org.apache.activemq.ActiveMQConnectionFactory;
+import org.apache.activemq.artemis.api.core.client.FailoverEventType;
+import org.apache.activemq.artemis.jms.client.ActiveMQConnection;
+import org.apache.activemq.artemis.jms.client.ActiveMQJMSConnectionFactory;
 import org.apache.qpid.client.AMQQueue;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.apache.qpid.protonj2.client.Client;
@@ -99,6 +103,38 @@ enum ReconnectingClient {
             return (body, reconnects) -> {
                 recovered.acquire(reconnects);
                 sender.send(Message.create(body).durable(true)).awaitAccepted();
+            };
+        }
+    },
+    OPENWIRE {
+        @Override
+        ConfirmedSend connect(InteropCluster cluster) throws Exception {
+            String uri = "failover:(" + cluster.join("tcp://127.0.0.1:%d", ",") + ")?randomize=false";
+            var connection = cluster.closing(new ActiveMQConnectionFactory(uri).createConnection("guest", "guest"));
+            var session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+            var producer = session.createProducer(session.createQueue(name()));
+            return (body, reconnects) -> producer.send(session.createTextMessage(body));
+        }
+    },
+    CORE {
+        @Override
+        ConfirmedSend connect(InteropCluster cluster) throws Exception {
+            var factory = cluster.closing(new ActiveMQJMSConnectionFactory("(" + cluster.join("tcp://127.0.0.1:%d", ",")
+                    + ")?failoverAttempts=-1&useTopologyForLoadBalancing=false&retryInterval=100"));
+            // The client's round robin starts at a random node.
+            ActiveMQConnection connection;
+            do {
+                connection = (ActiveMQConnection) cluster.closing(factory.createConnection("guest", "guest"));
+            } while (!connection.getSessionFactory().getConnection().getRemoteAddress()
+                    .endsWith(":" + cluster.ports().getFirst()));
+            Semaphore recovered = new Semaphore(0);
+            connection.setFailoverListener(
+                    event -> recovered.release(event == FailoverEventType.FAILOVER_COMPLETED ? 1 : 0));
+            var session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+            var producer = session.createProducer(session.createQueue(name()));
+            return (body, reconnects) -> {
+                recovered.acquire(reconnects);
+                producer.send(session.createTextMessage(body));
             };
         }
     },
