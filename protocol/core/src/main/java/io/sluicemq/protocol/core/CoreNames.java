@@ -94,22 +94,39 @@ final class CoreNames {
             boolean local = id.find() && addresses.temporaryTopicName(id.group()).equals(destination.name());
             known = new JmsDestination(local ? id.group() : destination.name(), true, true);
         } else if (!destination.topic() && addresses.queueSpec(destination.name()) instanceof QueueSpec queue) {
-            known = new JmsDestination(queue.name(), false, queue.exclusive());
+            Matcher id = GENERATED.matcher(queue.name());
+            boolean local = queue.exclusive() && id.find() && queueName(id.group()).equals(queue.name());
+            known = new JmsDestination(local ? id.group() : queue.name(), false, queue.exclusive());
         }
         return usesPrefixes || (jms && dialect == CoreDialect.HORNETQ) ? CoreDialect.HORNETQ.prefixed(known) : known.name();
     }
 
     // ---- queues
 
+    /** Gives a temporary queue's UUID the form of a generated name, which permissions and links recognize. */
+    String temporaryQueueName(String name) {
+        boolean generated = name.length() == GENERATED_LENGTH && GENERATED.matcher(name).matches();
+        return generated ? addresses.temporaryQueueName(name) : name;
+    }
+
+    /** Returns the broker's name of a queue. A temporary queue never hides an ordinary one. */
+    private String queueName(String name) {
+        if (name.length() != GENERATED_LENGTH || addresses.queueExists(name)) {
+            return name;
+        }
+        String temporary = addresses.temporaryQueueName(name);
+        return addresses.queueExists(temporary) ? temporary : name;
+    }
+
     /** Returns the queue or subscription with a Core name, which may be fully qualified, or null. */
     @Nullable QueueSpec findQueue(String coreName) {
         String name = withoutPrefix(coreName);
-        QueueSpec queue = addresses.queueSpec(name);
+        QueueSpec queue = addresses.queueSpec(queueName(name));
         if (queue != null) {
             return queue;
         }
         String simple = queuePart(name);
-        for (String candidate : List.of(simple, TEMPORARY_SUBSCRIPTION + simple, subscription(simple).queueName())) {
+        for (String candidate : List.of(queueName(simple), TEMPORARY_SUBSCRIPTION + simple, subscription(simple).queueName())) {
             if (addresses.queueSpec(candidate) instanceof QueueSpec found
                     && (simple.equals(coreName) || belongsTo(found, addressPart(name)))) {
                 return found;
@@ -119,7 +136,7 @@ final class CoreNames {
     }
 
     private boolean belongsTo(QueueSpec queue, String address) {
-        return queue.name().equals(address) || subscribers(address).contains(queue);
+        return queue.name().equals(queueName(address)) || subscribers(address).contains(queue);
     }
 
     /** Parses {@code [nonDurable.][clientId.]name}, in whose parts a backslash escapes the next character. */
@@ -162,13 +179,16 @@ final class CoreNames {
         return subscribers(address).stream().filter(queue -> queue.arguments().containsKey(CoreQueueRequest.ANYCAST)).toList();
     }
 
-    /** Adds {@link CoreHeader#REPLY_TOPIC} where it is needed. */
+    /** Adds {@link CoreHeader#REPLY_NAME} where it is needed. */
     IncomingCoreMessage qualifyReplyTo(IncomingCoreMessage message) {
-        if (message.header().property(CoreHeader.REPLY_TO) instanceof String address
-                && CoreDialect.ARTEMIS.parse(address) instanceof JmsDestination to
-                && !resolver.brokerName(to).equals(to.name())) {
-            String full = resolver.brokerName(to);
-            return new IncomingCoreMessage(message.address(), message.header().withProperty(CoreHeader.REPLY_TOPIC, full), message.body());
+        if (message.header().property(CoreHeader.REPLY_TO) instanceof String address) {
+            JmsDestination to = CoreDialect.ARTEMIS.parse(address);
+            String name = to == null ? address : to.name();
+            String full = to != null && to.topic() ? resolver.brokerName(to) : queueName(name);
+            if (!full.equals(name)) {
+                return new IncomingCoreMessage(
+                        message.address(), message.header().withProperty(CoreHeader.REPLY_NAME, full), message.body());
+            }
         }
         return message;
     }
@@ -186,7 +206,7 @@ final class CoreNames {
         boolean multicast = prefixed == null ? routingType == CoreHeader.MULTICAST : prefixed.topic();
         boolean anycast = prefixed == null ? routingType == CoreHeader.ANYCAST : !prefixed.topic();
         if (!multicast
-                && addresses.queueSpec(name) instanceof QueueSpec queue
+                && addresses.queueSpec(queueName(name)) instanceof QueueSpec queue
                 && (anycast || !queue.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC))) {
             return PublishDestination.queue(queue.name());
         }

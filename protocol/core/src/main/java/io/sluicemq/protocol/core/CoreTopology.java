@@ -214,7 +214,7 @@ final class CoreTopology {
         } else if (name.startsWith(QueueSpec.GENERATED_NAME_PREFIX)) {
             session.fail(call, new CoreError(CoreError.ILLEGAL_STATE, "queue name '" + name + "' is reserved"));
         } else if (standalone) {
-            broker.declareQueue(named.apply(name), respond(call));
+            broker.declareQueue(named.apply(request.temporary ? names.temporaryQueueName(name) : name), respond(call));
         } else if (request.temporary) {
             subscribe.accept(CoreNames.TEMPORARY_SUBSCRIPTION + name);
         } else if (shared || (names.isJms() && !request.autoCreated)) {

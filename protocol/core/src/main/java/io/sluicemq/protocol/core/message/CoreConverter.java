@@ -41,7 +41,7 @@ final class CoreConverter {
 
     /** The properties that describe the Core encoding or connection, and so do not cross protocols. */
     private static final Set<String> INTERNAL =
-            Set.of(CoreHeader.ROUTING_TYPE, CoreHeader.LARGE_SIZE, CoreHeader.COMPRESSED, CoreHeader.REPLY_TOPIC, "__AMQ_CID");
+            Set.of(CoreHeader.ROUTING_TYPE, CoreHeader.LARGE_SIZE, CoreHeader.COMPRESSED, CoreHeader.REPLY_NAME, "__AMQ_CID");
 
     private static final Map<Property, String> NAMES = Map.of(
             Property.SUBJECT, "JMSType",
@@ -72,9 +72,8 @@ final class CoreConverter {
             properties.put(Property.EXPIRY_TIME, Instant.ofEpochMilli(header.expiration()));
         }
         if (headers.remove(CoreHeader.REPLY_TO) instanceof String address) {
-            JmsDestination to = parseReplyTo(address);
-            Object topic = to.topic() && to.temporary() ? header.property(CoreHeader.REPLY_TOPIC) : null;
-            properties.put(Property.REPLY_TO, topic instanceof String name && name.contains(to.name()) ? name : to.name());
+            JmsDestination to = qualifiedReplyTo(header, address);
+            properties.put(Property.REPLY_TO, to.name());
             annotations.put(REPLY_TO_TYPE, CoreDialect.kindOf(to));
         }
         CoreBodyConverter.Decoded content = CoreBodyConverter.decode(header, message.body());
@@ -87,6 +86,16 @@ final class CoreConverter {
             properties.put(Property.CONTENT_ENCODING, "deflate");
         }
         return new PortableMessage(header.priority(), properties, annotations, headers, message.deaths(), content.body());
+    }
+
+    /** Returns the reply destination under the name that other protocols and linked brokers use. */
+    static JmsDestination qualifiedReplyTo(CoreHeader header, String address) {
+        JmsDestination to = parseReplyTo(address);
+        boolean generated = to.temporary() || UUID_ID.matcher(to.name()).matches();
+        // A message that a client has forwarded may still have the name of an earlier destination.
+        return generated && header.property(CoreHeader.REPLY_NAME) instanceof String name && name.contains(to.name())
+                ? new JmsDestination(name, to.topic(), to.temporary())
+                : to;
     }
 
     private static JmsDestination parseReplyTo(String address) {

@@ -19,8 +19,8 @@ public final class CoreHeader {
     public static final String LARGE_SIZE = "_AMQ_LARGE_SIZE";
     public static final String REPLY_TO = "JMSReplyTo";
 
-    /** The broker's name of a temporary topic in {@link #REPLY_TO}, for the consumers of other protocols. */
-    public static final String REPLY_TOPIC = "_AMQ_REPLY_TOPIC";
+    /** The broker's name of a temporary destination in {@link #REPLY_TO}, for other protocols and linked brokers. */
+    public static final String REPLY_NAME = "_AMQ_REPLY_NAME";
 
     static final String GROUP_ID = "_AMQ_GROUP_ID";
     static final String GROUP_SEQUENCE = "_AMQ_GROUP_SEQUENCE";

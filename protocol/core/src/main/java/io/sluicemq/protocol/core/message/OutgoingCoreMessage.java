@@ -37,6 +37,13 @@ public record OutgoingCoreMessage(CoreDialect dialect, byte[] header, Body.Data 
                 ? new ForeignMessageCache.Converted<>(message.header(), new Body.Data(message.body()))
                 : FOREIGN.convert(message);
         CoreHeader header = new CoreHeader(content.header());
+        if (!message.path().isEmpty()
+                && header.property(CoreHeader.REPLY_NAME) != null
+                && header.property(CoreHeader.REPLY_TO) instanceof String address) {
+            // Only the sender's broker knows a temporary destination by the name that the client chose.
+            header = header.withProperty(
+                    CoreHeader.REPLY_TO, CoreDialect.ARTEMIS.prefixed(CoreConverter.qualifiedReplyTo(header, address)));
+        }
         boolean large = content.body().length() > Math.clamp(largeBytes, 1, FramedBody.MIN_BYTES);
         long expiration = expiration(message, header.expiration(), expiresAtMillis);
         if (large || dialect == CoreDialect.HORNETQ || expiration != header.expiration()
