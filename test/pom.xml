@@ -28,6 +28,11 @@
     <module>report</module>
   </modules>
 
+  <properties>
+    <activemq.version>6.3.3</activemq.version>
+    <artemis.version>2.57.0</artemis.version>
+  </properties>
+
   <build>
     <plugins>
       <plugin>

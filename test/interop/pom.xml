@@ -14,9 +14,7 @@
     <!-- Password hashing and TLS need the optimizing compiler. -->
     <test.jit>${test.jit.optimizing}</test.jit>
     <integration.forks>2</integration.forks>
-    <activemq.version>6.3.3</activemq.version>
     <activemq5.version>5.19.9</activemq5.version>
-    <artemis.version>2.57.0</artemis.version>
     <hornetq.version>2.4.7.Final</hornetq.version>
     <!-- Tests run against this broker instead of an embedded one, if set. -->
     <interop.uri/>

@@ -11,8 +11,6 @@
   <artifactId>sluicemq-test-peers</artifactId>
   <description>Bridges and federations with other broker products as the peer.</description>
   <properties>
-    <artemis.version>2.57.0</artemis.version>
-    <activemq.version>6.3.3</activemq.version>
     <broker-j.version>10.1.0</broker-j.version>
   </properties>
   <dependencyManagement>

@@ -61,7 +61,7 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
 
     public static void main(String[] arguments) {
         // Clients are killed on purpose, and unexpected failures reach the workload as exceptions.
-        ((Logger) LoggerFactory.getLogger("org.apache.qpid.jms")).setLevel(Level.OFF);
+        ((Logger) LoggerFactory.getLogger("org.apache")).setLevel(Level.OFF);
         System.exit(new NoisyNeighbourCampaign(System.out).execute(arguments));
     }
 
@@ -71,7 +71,8 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        WorkloadRunner runner = new WorkloadRunner(Duration.ofMillis(maxMillis), Duration.ofSeconds(standstillSeconds));
+        WorkloadRunner runner = new WorkloadRunner(Duration.ofMillis(maxMillis), Duration.ofSeconds(standstillSeconds),
+                List.of(ClientProtocol.values()));
         if (scenarios != null) {
             for (NoisyScenario scenario : scenarios.isEmpty() ? List.of(NoisyScenario.values()) : scenarios) {
                 runScenario(runner, scenario);
@@ -114,7 +115,7 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
                 int listed = Math.min(passed + failed, firstSeeds.size() - 1);
                 long seed = firstSeeds.get(listed) + passed + failed - listed;
                 history.add(Long.toString(seed));
-                WorkloadPlan plan = WorkloadPlan.of(seed);
+                WorkloadPlan plan = WorkloadPlan.of(seed, runner.protocols());
                 if (!report(plan.toString(), "--seed " + seed + " --workloads 1", () -> runner.run(broker, clients -> {
                     new RandomNoisyWorkload(plan, WORKLOAD_BYTES, clients).run();
                     awaitMemoryRelease(broker, clients, runner.standstillTimeout().dividedBy(2));

@@ -6,7 +6,7 @@ import java.util.Locale;
 
 /** The named workloads, each with its broker's heap and configuration. {@link ScenarioWorkloads} describes them. */
 enum NoisyScenario {
-    SLOW_CONSUMER(ScenarioWorkloads::slowConsumer, ClientProtocol.AMQP10),
+    SLOW_CONSUMER(ScenarioWorkloads::slowConsumer, ClientProtocol.AMQP10, ClientProtocol.CORE, ClientProtocol.OPENWIRE),
     LARGE_PREFETCH(ScenarioWorkloads::largePrefetch, 512, ""),
     PUBLISH_BEFORE_ACK(ScenarioWorkloads::publishBeforeAck),
     NEVER_ACK(ScenarioWorkloads::neverAck),
@@ -18,8 +18,9 @@ enum NoisyScenario {
     MANY_QUEUES(ScenarioWorkloads::manyQueues, ClientProtocol.AMQP091),
     DEEP_FANOUT(ScenarioWorkloads::deepFanout),
     WIDE_FANOUT(ScenarioWorkloads::wideFanout),
-    TINY_MESSAGES(ScenarioWorkloads::tinyMessages, 128, "", ClientProtocol.AMQP091),
-    SCHEDULED(ScenarioWorkloads::scheduled, ClientProtocol.AMQP10),
+    TINY_MESSAGES(ScenarioWorkloads::tinyMessages, 128, "", ClientProtocol.AMQP091,
+            ClientProtocol.CORE, ClientProtocol.OPENWIRE),
+    SCHEDULED(ScenarioWorkloads::scheduled, ClientProtocol.AMQP10, ClientProtocol.CORE),
     FULL_STORAGE(ScenarioWorkloads::fullStorage, 256,
             "storage: {max-size: 64MiB, segment-size: 4MiB}\nlimits: {max-message-size: 1MiB}"),
     EXPENSIVE_SELECTOR(ScenarioWorkloads::expensiveSelector, ClientProtocol.AMQP10);

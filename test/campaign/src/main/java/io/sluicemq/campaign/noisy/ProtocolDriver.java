@@ -23,7 +23,7 @@ interface ProtocolDriver extends AutoCloseable {
 
     record ReceivedMessage(int id, long bodyBytes) {}
 
-    /** Publishes without waiting for the confirm. */
+    /** Publishes a message, and may return before the confirm. */
     void publish(MessageTemplate template, int id, int bodyBytes) throws Exception;
 
     /** Commits a transacted session, otherwise waits for all confirms. Throws if the broker refused the work. */

@@ -4,6 +4,7 @@ import io.sluicemq.campaign.noisy.ProtocolDriver.Outcome;
 import io.sluicemq.campaign.noisy.ProtocolDriver.ReceivedMessage;
 import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
 import jakarta.jms.BytesMessage;
+import jakarta.jms.ConnectionFactory;
 import jakarta.jms.JMSContext;
 import jakarta.jms.Message;
 import java.time.Duration;
@@ -19,7 +20,6 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
-import org.apache.qpid.jms.JmsConnectionFactory;
 
 /** The client behaviour of each {@link NoisyScenario}. */
 record ScenarioWorkloads(WorkloadClients clients, ClientProtocol protocol) {
@@ -36,7 +36,8 @@ record ScenarioWorkloads(WorkloadClients clients, ClientProtocol protocol) {
     /** A JMS listener with default settings takes 200 ms for each message of a backlog that exceeds the heap. */
     void slowConsumer() throws Exception {
         fill(1200, 300 << 10);
-        JmsConnectionFactory factory = new JmsConnectionFactory("amqp://127.0.0.1:" + clients.broker().port());
+        ConnectionFactory factory = JmsProtocolDriver.factory(
+                protocol, clients.broker().port(), clients.virtualHost(), ProtocolDriver.DEFAULT_PREFETCH);
         try (JMSContext context = factory.createContext("guest", "guest")) {
             BlockingQueue<Message> processed = new LinkedBlockingQueue<>();
             context.createConsumer(context.createQueue(QUEUE)).setMessageListener(message -> {
@@ -44,7 +45,7 @@ record ScenarioWorkloads(WorkloadClients clients, ClientProtocol protocol) {
                 processed.add(message);
             });
             for (int id = 0; id < 1200; id++) {
-                expect(Amqp10Driver.verify((BytesMessage) processed.take()), id, 300 << 10);
+                expect(JmsProtocolDriver.verify((BytesMessage) processed.take()), id, 300 << 10);
                 clients.recordProgress();
             }
         }
@@ -169,7 +170,7 @@ record ScenarioWorkloads(WorkloadClients clients, ClientProtocol protocol) {
 
     /** A producer schedules 1.5 million messages for tomorrow. */
     void scheduled() throws Exception {
-        Amqp10Driver producer = (Amqp10Driver) clients.connect(protocol);
+        JmsProtocolDriver producer = (JmsProtocolDriver) clients.connect(protocol);
         producer.producer(PERSISTENT).setDeliveryDelay(Duration.ofDays(1).toMillis());
         isBlocked(startProducer(producer, PERSISTENT, 1_500_000, 10), QUEUE);
     }
@@ -188,7 +189,7 @@ record ScenarioWorkloads(WorkloadClients clients, ClientProtocol protocol) {
         clients.publish(producer, PERSISTENT.withHeaders(1, 100_000), 200, 10);
         producer.publish(new MessageTemplate(QUEUE, false, true, Map.of("h0", "a".repeat(15_000) + "b")), 200, 10);
         producer.sync();
-        Amqp10Driver consumer = (Amqp10Driver) clients.connect(protocol);
+        JmsProtocolDriver consumer = (JmsProtocolDriver) clients.connect(protocol);
         consumer.subscribe(QUEUE, "h0 LIKE '%" + "a".repeat(15_000) + "b'");
         expect(consumer, 200, 10);
     }

@@ -27,9 +27,16 @@ record WorkloadPlan(long seed, ClientProtocol producerProtocol, int producers, i
         NEVER
     }
 
-    static WorkloadPlan of(long seed) {
+    WorkloadPlan {
+        if ((acks == AckBehaviour.REQUEUE_ONCE || acks == AckBehaviour.DEAD_LETTER)
+                && !consumerProtocol.hasNegativeAcknowledgements()) {
+            // These consumers return their messages by closing instead.
+            acks = AckBehaviour.NEVER;
+        }
+    }
+
+    static WorkloadPlan of(long seed, List<ClientProtocol> protocols) {
         SplittableRandom random = new SplittableRandom(seed);
-        List<ClientProtocol> protocols = List.of(ClientProtocol.values());
         return new WorkloadPlan(seed, pick(random, protocols), pick(random, List.of(1, 2, 8)),
                 pick(random, List.of(0, 100, 16 << 10, 128 << 10, 300 << 10, 1 << 20, 4 << 20,
                         BodyPattern.MAX_BODY_BYTES)),
@@ -47,7 +54,9 @@ record WorkloadPlan(long seed, ClientProtocol producerProtocol, int producers, i
 
     /** A message has either one long header or many short ones. */
     int headerLength() {
-        return headers == 1 ? 60_000 : 20;
+        // The Core client uses two bytes per character, and limits a large message's headers to 100 KiB.
+        int longHeader = producerProtocol == ClientProtocol.CORE ? 30_000 : 60_000;
+        return headers == 1 ? longHeader : 20;
     }
 
     /** Limits the run time. Messages cost more with headers, or if each needs its own round trip. */

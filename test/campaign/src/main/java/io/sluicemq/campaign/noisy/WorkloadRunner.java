@@ -14,8 +14,9 @@ import java.util.stream.Stream;
  *
  * @param maxLatency the limit for a bystander's round trip
  * @param standstillTimeout the limit for the time in which no client of the workload makes progress
+ * @param protocols the protocols of the bystanders
  */
-record WorkloadRunner(Duration maxLatency, Duration standstillTimeout) {
+record WorkloadRunner(Duration maxLatency, Duration standstillTimeout, List<ClientProtocol> protocols) {
 
     private static final int CHECK_MILLIS = 100;
 
@@ -35,9 +36,11 @@ record WorkloadRunner(Duration maxLatency, Duration standstillTimeout) {
                 WorkloadClients otherHost = new WorkloadClients(broker, SmallHeapBroker.OTHER_HOST);
                 WorkloadClients noisy = new WorkloadClients(broker, SmallHeapBroker.DEFAULT_HOST)) {
             noisy.start(() -> {
-                for (ClientProtocol protocol : ClientProtocol.values()) {
+                for (ClientProtocol protocol : protocols) {
                     bystanders.add(new BystanderClient(protocol, sameHost));
-                    bystanders.add(new BystanderClient(protocol, otherHost));
+                    if (protocol.canSelectVirtualHost()) {
+                        bystanders.add(new BystanderClient(protocol, otherHost));
+                    }
                 }
                 workload.run(noisy);
                 for (BystanderClient bystander : bystanders) {

@@ -7,6 +7,7 @@ import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
 import io.sluicemq.testkit.ChildJvm;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
@@ -27,6 +28,9 @@ class NoisyNeighbourCampaignTest {
 
     /** Connections, journal buffers and lazily loaded classes are not message memory. */
     private static final long TOLERANCE_BYTES = 3 << 20;
+
+    /** Only the full campaign includes the other protocols. */
+    private static final List<ClientProtocol> PROTOCOLS = List.of(ClientProtocol.AMQP091, ClientProtocol.AMQP10);
 
     private static SmallHeapBroker broker;
 
@@ -59,7 +63,7 @@ class NoisyNeighbourCampaignTest {
         "SCHEDULED, AMQP10, 500, 60000, 0"})
     void shouldAccountForTheLiveHeap(MessageState state, ClientProtocol protocol, int count, int bodyBytes, int headers)
             throws Exception {
-        new WorkloadRunner(TIMEOUT, TIMEOUT).run(broker, clients -> {
+        new WorkloadRunner(TIMEOUT, TIMEOUT, PROTOCOLS).run(broker, clients -> {
             String topic = state + "-" + protocol;
             clients.declareSubscriptions(topic, state == MessageState.FANNED_OUT ? 50 : 1);
             long baseline = broker.liveHeapBytes();
@@ -90,7 +94,7 @@ class NoisyNeighbourCampaignTest {
         }
         ProtocolDriver client = clients.connect(protocol, SessionMode.CLIENT_ACK, ProtocolDriver.UNLIMITED_PREFETCH);
         if (state == MessageState.SCHEDULED) {
-            ((Amqp10Driver) client).producer(template).setDeliveryDelay(Duration.ofDays(1).toMillis());
+            ((JmsProtocolDriver) client).producer(template).setDeliveryDelay(Duration.ofDays(1).toMillis());
         }
         clients.publish(client, template, count, bodyBytes);
         if (state == MessageState.UNACKNOWLEDGED || state == MessageState.REQUEUED) {
@@ -108,15 +112,15 @@ class NoisyNeighbourCampaignTest {
     @ParameterizedTest
     @CsvSource({"14", "17"})
     void shouldServeBystandersDuringARandomWorkload(long seed) throws Exception {
-        new WorkloadRunner(TIMEOUT, TIMEOUT).run(broker,
-                clients -> new RandomNoisyWorkload(WorkloadPlan.of(seed), 160 << 20, clients).run());
+        new WorkloadRunner(TIMEOUT, TIMEOUT, PROTOCOLS).run(broker,
+                clients -> new RandomNoisyWorkload(WorkloadPlan.of(seed, PROTOCOLS), 160 << 20, clients).run());
     }
 
     /** Runs last, because a failure kills the broker. */
     @Test
     @Order(Integer.MAX_VALUE)
     void shouldDetectADelayedBystander() {
-        assertThatThrownBy(() -> new WorkloadRunner(Duration.ZERO, TIMEOUT).run(broker, _ -> {}))
+        assertThatThrownBy(() -> new WorkloadRunner(Duration.ZERO, TIMEOUT, PROTOCOLS).run(broker, _ -> {}))
                 .hasMessageContaining("waited more than 0 ms");
     }
 }

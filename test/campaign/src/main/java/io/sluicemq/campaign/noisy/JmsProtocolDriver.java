@@ -3,6 +3,7 @@ package io.sluicemq.campaign.noisy;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.CompletionListener;
 import jakarta.jms.Connection;
+import jakarta.jms.ConnectionFactory;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSException;
 import jakarta.jms.Message;
@@ -11,16 +12,25 @@ import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import org.apache.activemq.artemis.jms.client.ActiveMQConnectionFactory;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.apache.qpid.jms.message.JmsMessageSupport;
 
-/** AMQP 1.0 through Qpid JMS. */
-final class Amqp10Driver implements ProtocolDriver, CompletionListener {
+/**
+ * AMQP 1.0, Core or OpenWire through its JMS client. Core and OpenWire send as they do by default: a persistent send
+ * waits for its confirm, and a transient send has none.
+ */
+final class JmsProtocolDriver implements ProtocolDriver, CompletionListener {
 
-    /** AMQP 1.0 has no unlimited credit; this is the maximum of Qpid JMS. */
+    /** AMQP 1.0 and OpenWire have no unlimited prefetch; this is the maximum of their clients. */
     private static final int MAX_CREDIT = Short.MAX_VALUE;
 
+    private static final int CLOSE_SECONDS = 5;
+
+    private final ClientProtocol protocol;
     private final Connection connection;
     private final Session session;
     private final Map<String, MessageProducer> producers = new HashMap<>();
@@ -30,23 +40,43 @@ final class Amqp10Driver implements ProtocolDriver, CompletionListener {
     private MessageConsumer consumer;
     private Message last;
 
-    Amqp10Driver(int port, String virtualHost, SessionMode mode, int prefetch) throws JMSException {
-        String uri = "amqp://127.0.0.1:" + port + "?jms.closeTimeout=5000&amqp.saslMechanisms=PLAIN";
-        if (!virtualHost.equals(SmallHeapBroker.DEFAULT_HOST)) {
-            uri += "&amqp.vhost=vhost:" + virtualHost;
-        }
-        if (prefetch != DEFAULT_PREFETCH) {
-            uri += "&jms.prefetchPolicy.all=" + (prefetch == UNLIMITED_PREFETCH ? MAX_CREDIT : prefetch);
-        }
-        // Otherwise, each receive that times out drains the link's credit.
-        uri += "&jms.receiveLocalOnly=true";
-        connection = new JmsConnectionFactory(uri).createConnection("guest", "guest");
+    JmsProtocolDriver(ClientProtocol protocol, int port, String virtualHost, SessionMode mode, int prefetch)
+            throws JMSException {
+        this.protocol = protocol;
+        connection = factory(protocol, port, virtualHost, prefetch).createConnection("guest", "guest");
         session = connection.createSession(switch (mode) {
             case AUTO_ACK -> Session.AUTO_ACKNOWLEDGE;
             case CLIENT_ACK -> Session.CLIENT_ACKNOWLEDGE;
             case TRANSACTED -> Session.SESSION_TRANSACTED;
         });
         connection.start();
+    }
+
+    static ConnectionFactory factory(ClientProtocol protocol, int port, String virtualHost, int prefetch) {
+        String address = "://127.0.0.1:" + port;
+        boolean defaultHost = virtualHost.equals(SmallHeapBroker.DEFAULT_HOST);
+        String prefetchOption = prefetch == DEFAULT_PREFETCH
+                ? ""
+                : "&jms.prefetchPolicy.all=" + (prefetch == UNLIMITED_PREFETCH ? MAX_CREDIT : prefetch);
+        return switch (protocol) {
+            // Without receiveLocalOnly, each receive that times out drains the link's credit.
+            case AMQP10 -> new JmsConnectionFactory("amqp" + address
+                    + "?jms.closeTimeout=5000&amqp.saslMechanisms=PLAIN&jms.receiveLocalOnly=true"
+                    + (defaultHost ? "" : "&amqp.vhost=vhost:" + virtualHost) + prefetchOption);
+            case OPENWIRE -> new org.apache.activemq.ActiveMQConnectionFactory("tcp" + address + "?jms.closeTimeout=5000"
+                    + (defaultHost ? "" : "&wireFormat.host=" + virtualHost) + prefetchOption);
+            case CORE -> new ActiveMQConnectionFactory("tcp" + address + coreWindowOption(prefetch));
+            case AMQP091 -> throw new IllegalArgumentException(protocol + " has no JMS driver");
+        };
+    }
+
+    /** Core counts bytes, so each prefetched message is allowed 1 MiB. */
+    private static String coreWindowOption(int prefetch) {
+        return switch (prefetch) {
+            case DEFAULT_PREFETCH -> "";
+            case UNLIMITED_PREFETCH -> "?consumerWindowSize=-1";
+            default -> "?consumerWindowSize=" + ((prefetch - 1) << 20);
+        };
     }
 
     MessageProducer producer(MessageTemplate template) throws JMSException {
@@ -68,7 +98,7 @@ final class Amqp10Driver implements ProtocolDriver, CompletionListener {
         }
         MessageProducer producer = producer(template);
         producer.setDeliveryMode(template.persistent() ? DeliveryMode.PERSISTENT : DeliveryMode.NON_PERSISTENT);
-        if (session.getTransacted()) {
+        if (session.getTransacted() || protocol != ClientProtocol.AMQP10) {
             producer.send(message);
         } else {
             producer.send(message, this);
@@ -140,6 +170,13 @@ final class Amqp10Driver implements ProtocolDriver, CompletionListener {
 
     @Override
     public void close() {
+        // No client timeout ends a blocked socket write; it fails when the broker stops.
+        CompletableFuture.runAsync(this::closeConnection, Thread.ofPlatform().daemon()::start)
+                .completeOnTimeout(null, CLOSE_SECONDS, TimeUnit.SECONDS)
+                .join();
+    }
+
+    private void closeConnection() {
         try {
             connection.close();
         } catch (JMSException e) {
