@@ -36,6 +36,7 @@ jobs:
           test/run fuzz --seconds 300
           test/run jazzer --seconds 300
           test/run jazzer --seconds 120 --targets codec
+          test/run spring-boot
       - uses: actions/upload-artifact@v4
         if: always()
         with:

@@ -32,6 +32,7 @@
       <outputDirectory>examples</outputDirectory>
       <excludes>
         <exclude>*/run</exclude>
+        <exclude>*/target/**</exclude>
       </excludes>
       <fileMode>0644</fileMode>
       <directoryMode>0755</directoryMode>

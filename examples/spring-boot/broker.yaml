@@ -1,0 +1,1 @@
+# The application needs no broker configuration: queues and topics are created on first use.
