@@ -70,7 +70,7 @@ export const connection = {
                 ['Heartbeat', info.timeout ? info.timeout + ' s' : 'none'],
                 ['Maximum frame size', info.frame_max ? f.bytes(info.frame_max) : '–'],
             ])),
-            panel(['AMQP 1.0', 'AMQP 0-10'].includes(info.protocol) ? 'Sessions' : 'Channels', table({
+            panel(['AMQP 1.0', 'AMQP 0-10', 'Core', 'OpenWire'].includes(info.protocol) ? 'Sessions' : 'Channels', table({
                 caption: 'Channels', rows: info.channel_details, key: each => String(each.number), empty: 'None open.',
                 columns: [
                     {name: 'Number', cell: each => String(each.number)},
