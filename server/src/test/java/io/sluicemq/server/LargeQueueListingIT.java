@@ -142,7 +142,7 @@ class LargeQueueListingIT {
 
     private static ServerAdmin server() {
         Map<String, Object> answers = Map.of(
-                "nodeName", "n", "version", "v",
+                "nodeName", "n", "version", "v", "cluster", Optional.empty(),
                 "users", Proxy.newProxyInstance(
                         UserDirectory.class.getClassLoader(), new Class<?>[] {UserDirectory.class},
                         (proxy, method, arguments) -> {
