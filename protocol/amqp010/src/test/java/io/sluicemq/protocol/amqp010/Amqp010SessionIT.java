@@ -150,6 +150,7 @@ class Amqp010SessionIT {
 
         producer.send(StructType.MESSAGE_SUBSCRIBE.builder().set("queue", "full").set("accept-mode", 1));
         producer.flow("", WirePeer.UNLIMITED, WirePeer.UNLIMITED);
+        producer.drainSocket();
 
         assertThat(producer.bodies().size()).isEqualTo(1500);
         assertThat(consumer.isComplete(delete)).isTrue();

@@ -179,6 +179,16 @@ final class WirePeer {
         broker.settle();
     }
 
+    /** Reads until the broker sends no more. Each flush reopens the byte windows of the consumers. */
+    void drainSocket() {
+        int before;
+        do {
+            before = bodies().size();
+            wire.loop().run(engine::flushed);
+            broker.settle();
+        } while (bodies().size() > before);
+    }
+
     void drop() {
         wire.abort();
         wire.loop().run(engine::closed);
