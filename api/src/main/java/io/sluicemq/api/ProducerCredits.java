@@ -1,6 +1,7 @@
 package io.sluicemq.api;
 
 import io.sluicemq.base.LoopOwned;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One producer's credit for one address: capacity reserved before messages arrive. Every publish spends one message of
@@ -39,6 +40,9 @@ public interface ProducerCredits {
 
     /** Returns whether a request is pending. Credit is never granted without a request. */
     boolean isRequestPending();
+
+    /** Returns the limit that blocked the pending request, or null if no request is waiting for capacity. */
+    @Nullable BlockedReason blockedReason();
 
     /** Releases up to {@code messages} of credit that is unused or was spent on messages never published. */
     void release(int messages);

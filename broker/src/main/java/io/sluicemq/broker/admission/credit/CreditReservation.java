@@ -1,5 +1,6 @@
 package io.sluicemq.broker.admission.credit;
 
+import io.sluicemq.api.BlockedReason;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
@@ -171,6 +172,11 @@ public final class CreditReservation implements ProducerCredits {
     @Override
     public boolean isRequestPending() {
         return requested > 0 || pendingGranted > 0;
+    }
+
+    @Override
+    public BlockedReason blockedReason() {
+        return request == null || request.blockedBy == null ? null : request.blockedBy.blockedReason();
     }
 
     @Override
@@ -592,6 +598,8 @@ public final class CreditReservation implements ProducerCredits {
         private boolean rejected;
         /** Whether a target no longer needs a reservation, in which case none is kept. */
         private boolean obsolete;
+        /** The account that lacked capacity in the latest attempt. */
+        private CapacityAccount blockedBy;
 
         /** @param wanted the number of messages, or 0 to reserve only extra bytes */
         CreditRequest(int wanted) {
@@ -621,6 +629,7 @@ public final class CreditReservation implements ProducerCredits {
             if (full != null || obsolete) {
                 unregisterIfEmpty();
             }
+            blockedBy = full;
             return full;
         }
 

@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.core;
 
+import io.sluicemq.api.BlockedReason;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Completion;
@@ -127,7 +128,11 @@ final class CoreProducer extends ParkingProducer {
     }
 
     String blockedOn() {
-        return parkedMessages() == 0 && probe.isWaiting() ? "credit for '" + address + "'" : ConnectionReport.blockedOn(this);
+        if (parkedMessages() == 0 && probe.credit() instanceof ProducerCredits credits) {
+            BlockedReason reason = credits.blockedReason();
+            return reason == null ? "credit for '" + address + "'" : ConnectionReport.blockedOn(reason);
+        }
+        return ConnectionReport.blockedOn(this);
     }
 
     void end() {

@@ -73,7 +73,11 @@ public final class ConnectionReport {
 
     /** Returns a producer's {@link ConnectionDetails.Channel#blockedOn}. */
     public static String blockedOn(Producer producer) {
-        BlockedReason reason = producer.blockedReason();
+        return blockedOn(producer.blockedReason());
+    }
+
+    /** Describes a reason for {@link ConnectionDetails.Channel#blockedOn}; empty for null. */
+    public static String blockedOn(@Nullable BlockedReason reason) {
         return reason == null ? "" : "capacity in '" + reason.address() + "' (" + reason.limit() + ")";
     }
 
