@@ -96,7 +96,7 @@ class TopologyFloodTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"aa, b, 1", "aa, b%, 1", "a_, b%, 0"})
+    @CsvSource({"aa, b, 1", "aa, b%, 1", "a_, b%, 2"}) // the last selector exceeds the work limit, which keeps both
     void shouldConfirmPublishesWhateverASubscribersSelectorCosts(String unit, String end, int kept) throws IOException {
         try (Amqp091HostileClient peer = Amqp091HostileClient.withChannel(broker.port())) {
             String selector = "s LIKE '%" + unit.repeat(7500) + end + "'";
