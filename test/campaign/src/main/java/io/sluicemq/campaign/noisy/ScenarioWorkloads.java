@@ -6,7 +6,6 @@ import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.ConnectionFactory;
 import jakarta.jms.JMSContext;
-import jakarta.jms.Message;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,6 +15,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -39,13 +39,17 @@ record ScenarioWorkloads(WorkloadClients clients, ClientProtocol protocol) {
         ConnectionFactory factory = JmsProtocolDriver.factory(
                 protocol, clients.broker().port(), clients.virtualHost(), ProtocolDriver.DEFAULT_PREFETCH);
         try (JMSContext context = factory.createContext("guest", "guest")) {
-            BlockingQueue<Message> processed = new LinkedBlockingQueue<>();
+            BlockingQueue<Future<ReceivedMessage>> processed = new LinkedBlockingQueue<>();
             context.createConsumer(context.createQueue(QUEUE)).setMessageListener(message -> {
                 LockSupport.parkNanos(Duration.ofMillis(200).toNanos());
-                processed.add(message);
+                // The Core client discards the unread body of a large message when the listener returns.
+                FutureTask<ReceivedMessage> verified =
+                        new FutureTask<>(() -> JmsProtocolDriver.verify((BytesMessage) message));
+                verified.run();
+                processed.add(verified);
             });
             for (int id = 0; id < 1200; id++) {
-                expect(JmsProtocolDriver.verify((BytesMessage) processed.take()), id, 300 << 10);
+                expect(processed.take().get(), id, 300 << 10);
                 clients.recordProgress();
             }
         }
