@@ -35,7 +35,8 @@ public interface AddressOperations {
     boolean queueExists(String name);
 
     /** Returns a queue's declaration, or null if the queue does not exist. */
-    @Nullable QueueSpec queueSpec(String name);
+    @Nullable
+    QueueSpec queueSpec(String name);
 
     /** Returns the queues that receive a topic's messages, regardless of their selectors. */
     List<QueueSpec> subscribers(String topic);

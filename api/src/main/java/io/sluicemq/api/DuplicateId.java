@@ -45,7 +45,7 @@ public record DuplicateId(long scope, long high, long low) {
             case Binary binary -> of(binary.bytes());
             case LongString text -> of(text.bytes());
             case Symbol(String text) -> of(text);
-            case CharSequence _, Number _, Boolean _, UUID _ -> of(String.valueOf(value));
+            case CharSequence _,Number _,Boolean _,UUID _ -> of(String.valueOf(value));
             case null, default -> null;
         };
     }

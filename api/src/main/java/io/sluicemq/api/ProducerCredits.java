@@ -42,7 +42,8 @@ public interface ProducerCredits {
     boolean isRequestPending();
 
     /** Returns the limit that blocked the pending request, or null if no request is waiting for capacity. */
-    @Nullable BlockedReason blockedReason();
+    @Nullable
+    BlockedReason blockedReason();
 
     /** Releases up to {@code messages} of credit that is unused or was spent on messages never published. */
     void release(int messages);

@@ -264,7 +264,8 @@ public final class BenchCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws InterruptedException {
-        BenchmarkRunner bench = new BenchmarkRunner(plan(), factory == null ? protocol.client(clientLibraries) : factory);
+        BenchmarkRunner bench =
+                new BenchmarkRunner(plan(), factory == null ? protocol.client(clientLibraries) : factory);
         PrintWriter out = spec.commandLine().getOut();
         PrintWriter err = spec.commandLine().getErr();
         PrintWriter progress = json ? err : out;

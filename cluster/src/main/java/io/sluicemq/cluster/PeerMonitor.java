@@ -106,7 +106,7 @@ final class PeerMonitor implements AutoCloseable {
                 while (true) {
                     long start = System.nanoTime();
                     try (NodeConnection connection = network.connect(node, PeerRequest.STATUS)) {
-                        for (; ; start = System.nanoTime()) {
+                        for (;; start = System.nanoTime()) {
                             update(start, NodeReport.decode(connection.call(PeerRequest.STATUS, new byte[0])));
                             Thread.sleep(INTERVAL);
                         }

@@ -25,7 +25,8 @@ final class ForceRecoverCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Option(names = "--data", paramLabel = "DIR", defaultValue = "data", description = "Data directory (default: data).")
+    @Option(names = "--data", paramLabel = "DIR", defaultValue = "data",
+            description = "Data directory (default: data).")
     private Path data;
 
     @Option(names = "--yes", description = "Accept the possible loss of data.")

@@ -63,7 +63,8 @@ public final class Main implements Runnable {
     /** In help order. */
     private static final List<String> COMMANDS = List.of(
             "serve", "user", "status", "get", "describe", "top", "why", "declare", "delete", "send",
-            "receive", "browse", "purge", "move", "retry", "pause", "resume", "close", "limit", "link", "xa", "cluster", "reload",
+            "receive", "browse", "purge", "move", "retry", "pause", "resume", "close", "limit", "link", "xa", "cluster",
+            "reload",
             "bench", "config", "backup", "journal", "aot-cache", "completion", "help", "version");
 
     /** Commands that need all other commands loaded. */

@@ -32,7 +32,8 @@ class CliDocsIT {
 
     /** Local commands, which are documented on other pages. */
     private static final Set<String> ELSEWHERE =
-            Set.of("serve", "reload", "cluster", "backup", "journal", "config", "aot-cache", "bench", "user", "help", "version");
+            Set.of("serve", "reload", "cluster", "backup", "journal", "config", "aot-cache", "bench", "user", "help",
+                    "version");
 
     private static final String FUNCTION = """
             sluicemq() {

@@ -66,12 +66,14 @@ class ClusterCommandsIT {
     }
 
     private void start(String name, String yaml) throws IOException {
-        nodes.put(name, SluiceMQ.builder().config(configure(name, yaml)).data(dir.resolve(name)).port(0).httpPort(0).start());
+        nodes.put(name,
+                SluiceMQ.builder().config(configure(name, yaml)).data(dir.resolve(name)).port(0).httpPort(0).start());
     }
 
     private String local(String node, int exitCode, String command) {
         InProcessCli.Result result = InProcessCli.plain(
-                Stream.concat(Stream.of(command.split(" ", -1)), Stream.of("--data=" + dir.resolve(node))).toArray(String[]::new));
+                Stream.concat(Stream.of(command.split(" ", -1)), Stream.of("--data=" + dir.resolve(node)))
+                        .toArray(String[]::new));
         assertThat(result.code()).as(command + ": " + result).isEqualTo(exitCode);
         return result.out() + result.err();
     }
@@ -81,8 +83,10 @@ class ClusterCommandsIT {
     }
 
     private String get(String node, String path) throws Exception {
-        HttpResponse<String> response = http.send(HttpRequest.newBuilder(URI.create(nodes.get(node).httpUri().orElseThrow() + path))
-                .header("Authorization", "Basic Z3Vlc3Q6Z3Vlc3Q=").build(), HttpResponse.BodyHandlers.ofString());
+        HttpResponse<String> response = http.send(
+                HttpRequest.newBuilder(URI.create(nodes.get(node).httpUri().orElseThrow() + path))
+                        .header("Authorization", "Basic Z3Vlc3Q6Z3Vlc3Q=").build(),
+                HttpResponse.BodyHandlers.ofString());
         return response.statusCode() + " " + response.body();
     }
 
@@ -111,7 +115,8 @@ class ClusterCommandsIT {
         await().until(() -> nodes.get("c").users().find("bob").isPresent());
         awaitText("c", "/health/ready", "200 ");
         assertThat(get("c", "/health/leader")).startsWith("503");
-        assertThat(get("c", "/metrics")).contains("sluicemq_cluster_state{state=\"follower\"} 1").doesNotContain("sluicemq_queues");
+        assertThat(get("c", "/metrics")).contains("sluicemq_cluster_state{state=\"follower\"} 1")
+                .doesNotContain("sluicemq_queues");
         assertThat(get("a", "/metrics")).contains("sluicemq_cluster_commit_duration_seconds_count", "sluicemq_queues");
 
         remote("c", "declare vhost shop");

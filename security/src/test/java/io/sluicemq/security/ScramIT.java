@@ -123,7 +123,8 @@ class ScramIT {
                 .isEqualTo(((BrokerError.LoginRefused) wrong.refusal).reason());
         assertRefused(unknown, "unknown user, imported hash (use PLAIN) or password invalid for SASLprep");
         assertRefused(
-                login("control", "tab\there"), "unknown user, imported hash (use PLAIN) or password invalid for SASLprep");
+                login("control", "tab\there"),
+                "unknown user, imported hash (use PLAIN) or password invalid for SASLprep");
         assertRefused(login("guest", "guest"), "the user may only connect via loopback");
     }
 

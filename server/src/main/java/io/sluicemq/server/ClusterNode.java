@@ -70,7 +70,8 @@ final class ClusterNode implements ClusterListener {
             cluster = RatisCluster.start(config.options(), this);
             runtime.loadDocuments(cluster.documents());
         } catch (IOException e) {
-            throw new StartupException("cannot start cluster node " + config.options().node() + ": " + e.getMessage(), e);
+            throw new StartupException("cannot start cluster node " + config.options().node() + ": " + e.getMessage(),
+                    e);
         } finally {
             stopping = cluster == null;
             started.complete(null);

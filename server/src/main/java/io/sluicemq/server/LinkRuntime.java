@@ -24,7 +24,8 @@ final class LinkRuntime {
             ProtocolFactory protocols) {
         connector = new TcpConnector(loops, protocols.settings().handshakeTimeout());
         engine = new BrokerLinkEngine(new LinkEnvironment(
-                broker, admin, authenticator, Amqp10Provider.options(protocols.settings()), loops.all(), connector, sasl,
+                broker, admin, authenticator, Amqp10Provider.options(protocols.settings()), loops.all(), connector,
+                sasl,
                 protocols.formats(), System.nanoTime()));
     }
 

@@ -204,7 +204,8 @@ final class LocalServerAdmin implements ServerAdmin {
     public boolean putVirtualHost(AdminCaller actor, String name, VirtualHostMetadata metadata) {
         boolean created = broker.settings().putVirtualHost(name, metadata);
         AuditLogger.logChange(
-                LogEvent.VIRTUAL_HOST_AUDIT, actor.toString(), (created ? "created" : "updated") + " vhost '" + name + "'");
+                LogEvent.VIRTUAL_HOST_AUDIT, actor.toString(),
+                (created ? "created" : "updated") + " vhost '" + name + "'");
         if (created && users().find(actor.user().name()).filter(UserView::changeable).isPresent()) {
             List<String> all = List.of("#");
             users().grant(actor.user().name(), name, new PermissionPatterns(all, all, all), actor.toString());

@@ -33,7 +33,8 @@ final class ProtocolFactory {
 
     /** @param virtualHosts a live, thread-safe view */
     ProtocolFactory(ServerConfig config, Set<String> virtualHosts, Supplier<BrokerLinkEngine> links) {
-        providers = List.of(new Amqp091Provider(), new Amqp10Provider(links), new Amqp010Provider(), new CoreProvider(), new OpenWireProvider());
+        providers = List.of(new Amqp091Provider(), new Amqp10Provider(links), new Amqp010Provider(), new CoreProvider(),
+                new OpenWireProvider());
         settings = settingsOf(config, virtualHosts);
     }
 

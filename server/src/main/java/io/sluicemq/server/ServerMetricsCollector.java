@@ -40,7 +40,8 @@ final class ServerMetricsCollector {
 
     CompletableFuture<ServerMetricsSnapshot> collect() {
         return runtime.serving()
-                .map(engine -> engine.guard(collect(engine.loops(), engine.journal(), engine.links().engine().status())))
+                .map(engine -> engine
+                        .guard(collect(engine.loops(), engine.journal(), engine.links().engine().status())))
                 .orElseGet(() -> collect(nodeLoops, Optional.empty(), CompletableFuture.completedFuture(List.of())));
     }
 

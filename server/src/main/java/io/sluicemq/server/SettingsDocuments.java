@@ -72,7 +72,8 @@ final class SettingsDocuments {
     static byte[] encode(String name, String text) {
         byte[] content = text.getBytes(StandardCharsets.UTF_8);
         if (content.length > Replica.MAX_DOCUMENT_BYTES) {
-            throw new IllegalArgumentException(name + " would exceed its limit of " + Replica.MAX_DOCUMENT_BYTES + " bytes");
+            throw new IllegalArgumentException(
+                    name + " would exceed its limit of " + Replica.MAX_DOCUMENT_BYTES + " bytes");
         }
         return content;
     }

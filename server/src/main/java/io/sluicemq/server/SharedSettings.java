@@ -38,7 +38,8 @@ final class SharedSettings {
     private static final int MAX_VIRTUAL_HOSTS = 4096;
 
     /** @param rules the address settings of {@code base}, unless the embedding application has replaced them */
-    private record State(ServerConfig base, List<AddressSettings.Rule> rules, StoredSettings stored, ServerConfig effective) {
+    private record State(ServerConfig base, List<AddressSettings.Rule> rules, StoredSettings stored,
+            ServerConfig effective) {
         State(ServerConfig base, List<AddressSettings.Rule> rules, StoredSettings stored) {
             this(base, rules, stored, SettingOverrides.apply(base, rules, stored));
         }
@@ -175,7 +176,8 @@ final class SharedSettings {
         if (replicated) {
             return false;
         }
-        State rebased = rebase(reloadablePartOf(next.config()), SharedConfiguration.overridable(next.settings()), applied);
+        State rebased =
+                rebase(reloadablePartOf(next.config()), SharedConfiguration.overridable(next.settings()), applied);
         if (started.cluster() == null && !rebased.stored().equals(stored())
                 && (stored().hasOverrides() || rebased.stored().hasOverrides())) {
             store(rebased);
@@ -186,7 +188,8 @@ final class SharedSettings {
     }
 
     /** Replaces the cluster's configuration. Runs on the leader. */
-    synchronized void reconfigure(ObjectNode configuration, String actor, List<String> applied, List<String> needRestart) {
+    synchronized void reconfigure(ObjectNode configuration, String actor, List<String> applied,
+            List<String> needRestart) {
         for (String key : SharedConfiguration.changedKeys(stored().configuration(), configuration)) {
             (ReloadResult.RELOADABLE.contains(key) ? applied : needRestart).add(key);
         }
@@ -253,11 +256,13 @@ final class SharedSettings {
                 .orElse(SettingOverrides.UNLIMITED);
         if (max.isPresent()
                 && List.of(VhostConfigKeys.HOST_MAX_SIZE_BYTES, VhostConfigKeys.HOST_MAX_SIZE_MESSAGES).contains(option)
-                && !runtime.requireServing().await(engine -> engine.enableSizeLimits(name), "limiting a virtual host")) {
+                && !runtime.requireServing().await(engine -> engine.enableSizeLimits(name),
+                        "limiting a virtual host")) {
             throw new IllegalStateException("vhost '" + name + "' has queues but no size or message limit yet: set "
                     + key + " in the configuration and restart the broker");
         }
-        change(stored -> stored.virtualHostLimits().computeIfAbsent(name, _ -> new LinkedHashMap<>()).put(option.key(), value));
+        change(stored -> stored.virtualHostLimits().computeIfAbsent(name, _ -> new LinkedHashMap<>()).put(option.key(),
+                value));
     }
 
     synchronized boolean putVirtualHost(String name, VirtualHostMetadata metadata) {

@@ -21,7 +21,8 @@ import tools.jackson.databind.node.ObjectNode;
  */
 record SharedSettingsCommands(BrokerRuntime runtime, AdminSocket.Handler others) implements AdminSocket.Handler {
     static void reconfigureLeader(
-            LeaderForwarder leader, ObjectNode configuration, String actor, List<String> applied, List<String> needRestart) {
+            LeaderForwarder leader, ObjectNode configuration, String actor, List<String> applied,
+            List<String> needRestart) {
         ObjectNode request = ApiJson.object().put("command", "configure").put("actor", actor);
         ObjectNode response = leader.forwardCommand(request.set("configuration", configuration));
         response.path("applied").forEach(each -> applied.add(each.asString()));

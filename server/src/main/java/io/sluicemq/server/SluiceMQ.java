@@ -167,7 +167,8 @@ public final class SluiceMQ implements AutoCloseable {
     /** Usage, blocked producers and consumers of every address. Not an atomic snapshot. */
     public List<AddressState> addressStates() {
         runtime.requireRunning();
-        return runtime.requireServing().await(engine -> engine.addressStates(null, null, false), "collecting address states");
+        return runtime.requireServing().await(engine -> engine.addressStates(null, null, false),
+                "collecting address states");
     }
 
     /** The status of the bridges and federations, including those that other brokers run on this one. */

@@ -78,7 +78,8 @@ public final class StandaloneServer {
                 .addShutdownHook(new Thread(() -> Runtime.getRuntime().halt(stop(broker)), "sluicemq-exit"));
         SighupHandler.install(() -> reload(broker));
         LogEvent.BROKER_STARTED.log(LOG,
-                "{}", startLine(broker.settings().effectiveConfig(), broker.users().list().stream().map(UserView::name).toList()));
+                "{}", startLine(broker.settings().effectiveConfig(),
+                        broker.users().list().stream().map(UserView::name).toList()));
         out.println(readyLine(broker, ManagementFactory.getRuntimeMXBean().getUptime()));
         out.flush();
         return awaitFailure(broker, config.limits().messageMemory());

@@ -22,7 +22,8 @@ class ClusterConfigTest {
     Path directory;
 
     private ClusterConfig load(String cluster, String root) throws IOException, ConfigException {
-        Path file = Files.writeString(directory.resolve("node.yaml"), "\n{cluster: {node: a, " + cluster + "}, " + root + "}");
+        Path file = Files.writeString(directory.resolve("node.yaml"),
+                "\n{cluster: {node: a, " + cluster + "}, " + root + "}");
         return new ReloadableConfig(file, ConfigLocation.of("test"), List.of()).read().cluster();
     }
 

@@ -116,7 +116,7 @@ class ClientRelayIT {
             });
             TransportConnection wire = opened.get();
             await().atMost(Duration.ofSeconds(30)).until(() -> CompletableFuture.supplyAsync(
-                            () -> !wire.isReading() && !wire.isWritable(), wire.loop()::execute)
+                    () -> !wire.isReading() && !wire.isWritable(), wire.loop()::execute)
                     .get());
             assertThat(written).isNotDone();
 

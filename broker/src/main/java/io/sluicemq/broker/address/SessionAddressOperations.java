@@ -39,7 +39,8 @@ public final class SessionAddressOperations implements AddressOperations {
 
     private final Set<String> temporaryTopics = new HashSet<>(0);
 
-    public SessionAddressOperations(BrokerSession session, VirtualHost host, BiFunction<String, String, QueueProxy[]> router) {
+    public SessionAddressOperations(BrokerSession session, VirtualHost host,
+            BiFunction<String, String, QueueProxy[]> router) {
         this.router = router;
         this.session = session;
         this.host = host;

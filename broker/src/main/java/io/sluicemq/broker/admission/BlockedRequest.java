@@ -191,12 +191,13 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         if (limitNanos != AddressLimits.NONE && !admission.isInternal()) {
             long waited = loop.nanoTime() - request.sinceNanos();
             timeoutTimer = loop.schedule(Math.max(0, limitNanos - waited), this::onTimeout);
-        } else if (admission.deferrer instanceof PublishDeferrer deferrer
-                && request instanceof PublishDeferrer.Deferrable
-                && !DeferralQueue.isName(account.name())) {
-            long remaining = request.sinceNanos() + deferrer.delayNanos - loop.nanoTime();
-            timeoutTimer = loop.schedule(Math.max(0, remaining), () -> deferrer.onBlockedTooLong(this));
-        }
+        } else
+            if (admission.deferrer instanceof PublishDeferrer deferrer
+                    && request instanceof PublishDeferrer.Deferrable
+                    && !DeferralQueue.isName(account.name())) {
+                        long remaining = request.sinceNanos() + deferrer.delayNanos - loop.nanoTime();
+                        timeoutTimer = loop.schedule(Math.max(0, remaining), () -> deferrer.onBlockedTooLong(this));
+                    }
     }
 
     private void onTimeout() {

@@ -37,7 +37,9 @@ public final class DeferralQueue {
             case AddressOperations.TOPIC_EXCHANGE -> "topic." + message.routingKey();
             default -> "exchange." + message.exchange();
         };
-        return PREFIX + (address.length() > MAX_ADDRESS_CHARACTERS ? UUID.nameUUIDFromBytes(address.getBytes(UTF_8)) : address);
+        return PREFIX + (address.length() > MAX_ADDRESS_CHARACTERS
+                ? UUID.nameUUIDFromBytes(address.getBytes(UTF_8))
+                : address);
     }
 
     public static QueueSpec spec(String name) {

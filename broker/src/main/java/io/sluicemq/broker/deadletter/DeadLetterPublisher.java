@@ -167,7 +167,8 @@ public final class DeadLetterPublisher {
             context.memory.holders().onDeadLettered(source.queue(), target.queue(), deadLetter.sizeBytes());
         }
         admission.submit(
-                new DeadLetterRequest(source, deadLetter, targets.toArray(QueueProxy[]::new), promised), source.queue());
+                new DeadLetterRequest(source, deadLetter, targets.toArray(QueueProxy[]::new), promised),
+                source.queue());
     }
 
     void drop(SourceMessage source) {

@@ -107,11 +107,13 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
         }
         boolean ownKeys = options.deadLetterRoutingKey(reason) == null;
         boolean deferred = DeferralQueue.isName(queue.name());
-        Message deadLetter = deferred ? message.forwarded(message.path(), message.deaths()) : message.deadLettered(
-                options.deadLetterExchange(reason),
-                ownKeys ? message.routingKey() : options.deadLetterRoutingKey(reason),
-                ownKeys ? message.extraKeys() : List.of(),
-                DeadLetterHistory.of(source, context.loop.currentTimeMillis()));
+        Message deadLetter = deferred
+                ? message.forwarded(message.path(), message.deaths())
+                : message.deadLettered(
+                        options.deadLetterExchange(reason),
+                        ownKeys ? message.routingKey() : options.deadLetterRoutingKey(reason),
+                        ownKeys ? message.extraKeys() : List.of(),
+                        DeadLetterHistory.of(source, context.loop.currentTimeMillis()));
         if (!route(queue, table, deadLetter)) {
             hold(source, table, "routing exceeds the matching work limit");
             return;
@@ -183,7 +185,8 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
         List<QueueProxy> targets = new ArrayList<>();
         for (int i = 0; i < routes.size(); i++) {
             Queue target = routes.get(i).queue();
-            if (DeferralQueue.isName(target.name()) || atLeastOnce && target.isRemoved() || !target.options().accepts(deadLetter, null, routes.size())
+            if (DeferralQueue.isName(target.name()) || atLeastOnce && target.isRemoved()
+                    || !target.options().accepts(deadLetter, null, routes.size())
                     || !BindingFilter.anyAccepts(routes.filters().get(routes.get(i)), deadLetter, routes.size())) {
                 continue;
             }

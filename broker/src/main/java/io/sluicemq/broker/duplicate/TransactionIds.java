@@ -35,8 +35,8 @@ public final class TransactionIds {
         release(false); // two commits must not wait for each other
         BrokerError duplicate = new BrokerError.InvalidArgument(BrokerError.Kind.QUEUE, queue, virtualHost,
                 DuplicateId.HEADER, "duplicate message detected; the transaction was rolled back");
-        var _ = original.thenAccept(stored -> context.loop.execute(() ->
-                reject.accept(stored || ids.containsKey(id) ? duplicate : DuplicateDetector.originalRejected())));
+        var _ = original.thenAccept(stored -> context.loop.execute(
+                () -> reject.accept(stored || ids.containsKey(id) ? duplicate : DuplicateDetector.originalRejected())));
         return false;
     }
 

@@ -72,7 +72,6 @@ public final class BrokerEngine implements LinkBroker {
     /** Changed only on the first loop, as is {@link #linkQueues}. */
     private final Map<String, VirtualHost> hosts = new CopyOnWriteMap<>();
 
-
     private final Quota topologyMemory = new Quota();
     private final Map<VirtualHost, LinkQueueRegistry> linkQueues = new CopyOnWriteMap<>();
     private final String brokerId;
@@ -120,7 +119,8 @@ public final class BrokerEngine implements LinkBroker {
 
     private VirtualHost newHost(String name, BrokerConfig settings) {
         LoopContext home = contexts[hosts.size() % contexts.length];
-        return new VirtualHost(brokerId, name, home, contexts, credits, settings, queueIds, queuesByUser, topologyMemory);
+        return new VirtualHost(brokerId, name, home, contexts, credits, settings, queueIds, queuesByUser,
+                topologyMemory);
     }
 
     private void register(VirtualHost host) {
@@ -311,8 +311,8 @@ public final class BrokerEngine implements LinkBroker {
 
     @Override
     public void retireLinkQueues(Loop loop, BiPredicate<String, TopologyOperations.QueueSpec> obsolete) {
-        linkQueues.forEach((host, queues) ->
-                host.change(loop, topology -> queues.retire(queue -> obsolete.test(host.name(), queue))));
+        linkQueues.forEach((host, queues) -> host.change(loop,
+                topology -> queues.retire(queue -> obsolete.test(host.name(), queue))));
     }
 
     /** Returns the admin interface of this broker. */

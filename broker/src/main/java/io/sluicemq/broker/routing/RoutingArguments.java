@@ -38,7 +38,8 @@ public final class RoutingArguments {
         }
         Map<String, Object> normalized = HashMap.newHashMap(original.size());
         original.forEach((key, value) -> normalized.put(key, normalize(value)));
-        return new RoutingArguments(Collections.unmodifiableMap(new LinkedHashMap<>(original)), normalized, BindingFilter.NONE);
+        return new RoutingArguments(Collections.unmodifiableMap(new LinkedHashMap<>(original)), normalized,
+                BindingFilter.NONE);
     }
 
     /** Returns equal arguments that carry the filter compiled from them. */

@@ -47,12 +47,13 @@ final class PublishHandler {
             Producer producer) {
         if (producer != null && producer.credit() != null) {
             publishOnCredit(message, route, exchange, completion, producer);
-        } else if (admission.divert(message, route, exchange) instanceof RoutingResult deferred
-                && !admission.mustFollow(producer == null ? this : producer, route.targets())) {
-            publish(message, deferred, null, completion, producer, null);
-        } else {
-            publish(message, route, exchange, completion, producer, null);
-        }
+        } else
+            if (admission.divert(message, route, exchange) instanceof RoutingResult deferred
+                    && !admission.mustFollow(producer == null ? this : producer, route.targets())) {
+                        publish(message, deferred, null, completion, producer, null);
+                    } else {
+                        publish(message, route, exchange, completion, producer, null);
+                    }
     }
 
     private void publishOnCredit(

@@ -280,7 +280,8 @@ public final class ServerSession
     @Override
     public void declareExchange(ExchangeSpec exchange, Callback<Void> callback) {
         if (rejectIf(authorizer.declareExchange(exchange), callback)
-                || rejectIf(ArgumentValidator.EXCHANGE.check(exchange.name(), host.name(), exchange.arguments()), callback)) {
+                || rejectIf(ArgumentValidator.EXCHANGE.check(exchange.name(), host.name(), exchange.arguments()),
+                        callback)) {
             return;
         }
         CrossLoopCallback<Void> response = crossLoop(authorizer.trackOwnership(exchange, callback));
@@ -323,7 +324,8 @@ public final class ServerSession
     @Override
     public void bind(BindingSpec binding, Callback<Void> callback) {
         if (rejectIf(authorizer.bind(binding), callback)
-                || rejectIf(ArgumentValidator.BINDING.check(binding.source(), host.name(), binding.arguments()), callback)) {
+                || rejectIf(ArgumentValidator.BINDING.check(binding.source(), host.name(), binding.arguments()),
+                        callback)) {
             return;
         }
         CrossLoopCallback<Void> response = crossLoop(callback);
@@ -394,7 +396,8 @@ public final class ServerSession
         declareAuthorized(queue, bound, callback);
     }
 
-    private void declareAuthorized(QueueSpec queue, TopologyWriter.InitialBinding bound, Callback<QueueStatus> callback) {
+    private void declareAuthorized(QueueSpec queue, TopologyWriter.InitialBinding bound,
+            Callback<QueueStatus> callback) {
         CrossLoopCallback<QueueStatus> response = crossLoop(callback);
         QueueOptions options;
         try {
@@ -768,7 +771,9 @@ public final class ServerSession
     public void subscribe(ConsumerSpec consumerSpec, ConsumerTarget target, Callback<ConsumerHandle> callback) {
         usesNoLocal |= consumerSpec.noLocal();
         if (rejectIf(authorizer.read(consumerSpec.queue()), callback)
-                || rejectIf(ArgumentValidator.CONSUMER.check(consumerSpec.queue(), host.name(), consumerSpec.arguments()), callback)) {
+                || rejectIf(
+                        ArgumentValidator.CONSUMER.check(consumerSpec.queue(), host.name(), consumerSpec.arguments()),
+                        callback)) {
             return;
         }
         QueueProxy proxy = accessibleQueue(consumerSpec.queue(), callback);

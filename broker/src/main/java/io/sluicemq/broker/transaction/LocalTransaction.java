@@ -178,7 +178,8 @@ public final class LocalTransaction implements Transaction {
         submit(buffer, acks, callback, here.loop.nanoTime());
     }
 
-    private void submit(TransactionBuffer buffer, List<PendingSettlement> acks, Callback<Void> callback, long sinceNanos) {
+    private void submit(TransactionBuffer buffer, List<PendingSettlement> acks, Callback<Void> callback,
+            long sinceNanos) {
         List<PendingPublish> all = buffer.seal();
         all.forEach(publish -> publish.divert(session.admission()));
         Map<QueueProxy, QueueBatch> batches = new LinkedHashMap<>();
@@ -560,11 +561,13 @@ public final class LocalTransaction implements Transaction {
                     if (isJournaledAccept(delivery, settlement.outcome())) {
                         QueueEntry entry = (QueueEntry) delivery.origin();
                         settled.removed(entry.queueId(), entry.position());
-                    } else if (settlement.outcome() == Delivery.Outcome.REJECTED
-                            && delivery.origin() instanceof QueueEntry entry && entry.isJournaled()) {
-                        settled.failed(
-                                entry.queueId(), entry.position(), DeadLetterMark.encode(DeadLetterEvent.Reason.REJECTED));
-                    }
+                    } else
+                        if (settlement.outcome() == Delivery.Outcome.REJECTED
+                                && delivery.origin() instanceof QueueEntry entry && entry.isJournaled()) {
+                                    settled.failed(
+                                            entry.queueId(), entry.position(),
+                                            DeadLetterMark.encode(DeadLetterEvent.Reason.REJECTED));
+                                }
                 }
             }
             if (published.isEmpty() && settled.isEmpty()) {

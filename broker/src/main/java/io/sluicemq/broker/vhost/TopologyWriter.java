@@ -218,7 +218,8 @@ public final class TopologyWriter {
         }
         // publish() journals the removal.
         apply(
-                published.get().unbind(BindingFactory.of(queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue()))),
+                published.get().unbind(
+                        BindingFactory.of(queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue()))),
                 null,
                 CompletionParticipant.Command.UNBIND,
                 spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE,
@@ -448,7 +449,9 @@ public final class TopologyWriter {
             return;
         }
         long bytes = TopologyBudget.bytesOf(spec, options)
-                + (bound == null ? 0 : TopologyBudget.bytesOf(BindingFactory.of(bound.binding(spec.name())), published.get()));
+                + (bound == null
+                        ? 0
+                        : TopologyBudget.bytesOf(BindingFactory.of(bound.binding(spec.name())), published.get()));
         if (!charge(session, bytes, spec.name(), response)) {
             host.usage().queues().release(1);
             host.queuesByUser().release(user.name());

@@ -112,7 +112,9 @@ public final class VirtualHost implements RoutingView {
         }
         AddressLimits ownLimits = config.virtualHostLimits().get(name);
         this.account = new SnapshotRef<>(
-                ownLimits == null ? null : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, name, null, home.loop, ownLimits));
+                ownLimits == null
+                        ? null
+                        : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, name, null, home.loop, ownLimits));
         this.settings = new SnapshotRef<>(config.addressSettings());
         this.topicAccounts = new TopicAccountRegistry(config.addressSettings(),
                 (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, topic, null, home.loop, limits));

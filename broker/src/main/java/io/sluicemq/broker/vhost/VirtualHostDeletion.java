@@ -51,7 +51,8 @@ public final class VirtualHostDeletion {
                 .thenCompose(_ -> forEach(this::bindings, each -> topology.publishRemoval(host.table().unbind(each))))
                 .thenCompose(_ -> forEach(() -> host.table().exchanges(),
                         each -> topology.publishRemoval(host.table().deleteExchange(each.name(), false))))
-                .thenCompose(_ -> forEach(host.streamMarks()::records, mark -> host.streamMarks().forget(mark.stream())))
+                .thenCompose(
+                        _ -> forEach(host.streamMarks()::records, mark -> host.streamMarks().forget(mark.stream())))
                 .thenCompose(_ -> forEach(() -> contexts,
                         context -> context.loop.execute(host.effects(context.loop.index())::close)))
                 .thenCompose(_ -> awaitDurable());

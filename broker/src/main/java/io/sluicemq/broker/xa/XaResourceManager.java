@@ -223,9 +223,9 @@ public final class XaResourceManager {
     /** Rolls back and forgets the branches of a deleted virtual host. */
     public CompletableFuture<Void> clear() {
         return BatchedLoopQuery.query(home.loop, () -> {
-                    deleted = true;
-                    return List.copyOf(branches.keySet());
-                })
+            deleted = true;
+            return List.copyOf(branches.keySet());
+        })
                 .thenCompose(all -> CompletableFuture.allOf(all.stream()
                         .map(xid -> resolve(xid, XaBranchView.Action.ROLLBACK)
                                 .thenCompose(_ -> resolve(xid, XaBranchView.Action.FORGET)))

@@ -272,8 +272,10 @@ class AuthorizationTest {
     @Test
     void shouldReserveAPredictableTemporaryTopicForItsOwner() {
         String queue = declareExclusive("").result().name();
-        String foreign = admin.<String>asks(reply -> admin.client.addresses().createTemporaryTopic("ID:a:1", reply)).result();
-        String own = client.<String>asks(reply -> client.client.addresses().createTemporaryTopic("ID:b:1", reply)).result();
+        String foreign =
+                admin.<String>asks(reply -> admin.client.addresses().createTemporaryTopic("ID:a:1", reply)).result();
+        String own =
+                client.<String>asks(reply -> client.client.addresses().createTemporaryTopic("ID:b:1", reply)).result();
 
         declareExchange(foreign, Map.of()).result();
 
@@ -285,7 +287,8 @@ class AuthorizationTest {
     }
 
     private RecordingCallback<QueueStatus> declareExclusive(String name) {
-        return client.asks(reply -> client.client.declareQueue(new QueueSpec(name, false, true, false, Map.of()), reply));
+        return client
+                .asks(reply -> client.client.declareQueue(new QueueSpec(name, false, true, false, Map.of()), reply));
     }
 
     @Test

@@ -189,8 +189,8 @@ class DuplicateDetectionTest {
 
         for (int i = 0; i < 2; i++) {
             client.publishes(new Message(
-                            first.format(), "", "q", List.of("other"), first.header(), first.body(), true, 0,
-                            Message.NO_TTL, null)
+                    first.format(), "", "q", List.of("other"), first.header(), first.body(), true, 0,
+                    Message.NO_TTL, null)
                     .duplicateId(DuplicateId.of("a")));
         }
 
@@ -203,7 +203,8 @@ class DuplicateDetectionTest {
         for (int i = 0; i < 2; i++) {
             client.declares("q", Map.of());
             publish("a").result();
-            assertThat(client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)).result()).isOne();
+            assertThat(client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)).result())
+                    .isOne();
         }
     }
 }

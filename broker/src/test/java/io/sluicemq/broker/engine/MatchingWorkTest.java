@@ -156,8 +156,9 @@ class MatchingWorkTest {
     void shouldHoldADeadLetterWhoseRoutingExceedsTheLimit() {
         client.declares("costly", Map.of());
         client.declares("dead", Map.of());
-        Map.of("costly", "#.a.".repeat(60) + "#", "dead", "#").forEach((queue, key) -> client.<Void>asks(reply ->
-                client.client.bind(new BrokerSession.BindingSpec("amq.topic", queue, false, key, Map.of()), reply)));
+        Map.of("costly", "#.a.".repeat(60) + "#", "dead", "#")
+                .forEach((queue, key) -> client.<Void>asks(reply -> client.client
+                        .bind(new BrokerSession.BindingSpec("amq.topic", queue, false, key, Map.of()), reply)));
         client.declares("q", Map.of("x-max-length", 0, "x-dead-letter-exchange", "amq.topic",
                 "x-dead-letter-routing-key", "a.".repeat(50_000)));
         client.publishesConfirmed(message("", "q", "m0")).result();

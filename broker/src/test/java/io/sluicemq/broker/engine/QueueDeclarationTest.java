@@ -135,7 +135,8 @@ class QueueDeclarationTest {
                 "x-queue-type", "classic", "app-owner", "b", "x-mine", 1, "x-overflow", "drop-head",
                 "x-single-active-consumer", false, "x-queue-mode", "lazy")
                 .forEach((name, value) -> declares(true, Map.of(name, value)).result());
-        Map.<String, Object>of("x-queue-type", "quorum", "x-max-length", 1, "x-consumer-timeout", 90_000, "x-expires", 0)
+        Map.<String, Object>of("x-queue-type", "quorum", "x-max-length", 1, "x-consumer-timeout", 90_000, "x-expires",
+                0)
                 .forEach((name, value) -> assertThat(declares(true, Map.of("a", 1, name, value, "z", 1)).error())
                         .isInstanceOfSatisfying(
                                 BrokerError.Inequivalent.class, e -> assertThat(e.property()).isEqualTo(name)));

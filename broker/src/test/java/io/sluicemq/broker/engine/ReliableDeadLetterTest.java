@@ -91,7 +91,8 @@ class ReliableDeadLetterTest {
         broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(1 << 20));
         client = broker.connect(1);
         client.declaresDurable(
-                "q", Map.of("x-dead-letter-exchange", "amq.fanout", "x-dead-letter-strategy", "at-least-once", cause, 0));
+                "q",
+                Map.of("x-dead-letter-exchange", "amq.fanout", "x-dead-letter-strategy", "at-least-once", cause, 0));
         publish(1400);
         assertThat(pending()).isBetween(1024, 1200);
 
@@ -214,7 +215,8 @@ class ReliableDeadLetterTest {
         start(Map.of());
         Map<String, Object> arguments = Map.of("x-dead-letter-strategy", "exactly-once");
 
-        assertThat(client.<BrokerSession.QueueStatus>asks(reply -> client.declareDurable("p", arguments, reply)).error())
+        assertThat(
+                client.<BrokerSession.QueueStatus>asks(reply -> client.declareDurable("p", arguments, reply)).error())
                 .isInstanceOf(BrokerError.InvalidArgument.class);
     }
 

@@ -214,7 +214,8 @@ public final class ClusterCommand implements Runnable {
                 "  sluicemq cluster transfer b"
             })
     static final class Transfer extends Action {
-        @Parameters(arity = "0..1", paramLabel = "NODE", description = "The new leader (default: the most up-to-date follower).")
+        @Parameters(arity = "0..1", paramLabel = "NODE",
+                description = "The new leader (default: the most up-to-date follower).")
         void node(String name) {
             node = name;
         }
@@ -232,7 +233,8 @@ public final class ClusterCommand implements Runnable {
                 "  sluicemq cluster can-stop b"
             })
     static final class CanStop extends Action {
-        @Parameters(arity = "0..1", paramLabel = "NODE", description = "The node to stop (default: the node that is asked).")
+        @Parameters(arity = "0..1", paramLabel = "NODE",
+                description = "The node to stop (default: the node that is asked).")
         void node(String name) {
             node = name;
         }

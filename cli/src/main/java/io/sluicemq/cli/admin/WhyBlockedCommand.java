@@ -64,7 +64,8 @@ public final class WhyBlockedCommand implements Callable<Integer> {
     private List<String> lines(JsonNode response) {
         AddressReport report = AddressReport.fromJson(response);
         List<String> links = LinkReport.lines(response);
-        if (subject != null && !links.isEmpty() && report.addresses().isEmpty() && report.alarm() == null && !response.has("cluster")) {
+        if (subject != null && !links.isEmpty() && report.addresses().isEmpty() && report.alarm() == null
+                && !response.has("cluster")) {
             return links;
         }
         List<String> lines = new ArrayList<>();

@@ -69,8 +69,8 @@ final class JmsClientLibrary {
             Class<?> type = loader.loadClass(className);
             Thread.currentThread().setContextClassLoader(loader); // the clients find their transports through it
             JmsBridge bridge = new JmsBridge(loader.loadClass(apiOf(type, loader)));
-            return (ConnectionFactory)
-                    bridge.convert(type.getConstructor(String.class).newInstance(url), ConnectionFactory.class);
+            return (ConnectionFactory) bridge.convert(type.getConstructor(String.class).newInstance(url),
+                    ConnectionFactory.class);
         } catch (IOException | ReflectiveOperationException | LinkageError e) {
             throw new BenchmarkException("cannot load " + className + " from --client-libs " + libraries + ": "
                     + (e.getCause() == null ? e : e.getCause()), e);

@@ -26,7 +26,8 @@ final class JmsSender implements LoadGeneratorClient.Sender {
     private long sent;
 
     JmsSender(
-            BenchmarkProtocol protocol, Session session, MessageProducer[] producers, ConfirmWindow confirms, int window)
+            BenchmarkProtocol protocol, Session session, MessageProducer[] producers, ConfirmWindow confirms,
+            int window)
             throws JMSException {
         this.session = session;
         this.producers = producers;

@@ -162,7 +162,8 @@ public final class RaftMember implements Closeable {
         for (String member : membership().memberIds()) {
             if (copied && !member.equals(id.toString())) {
                 var header = request.getServerRequest().toBuilder().setReplyId(ByteString.copyFromUtf8(member)).build();
-                byte[] reply = network.call(MemberIdentity.nodeOf(member), PeerRequest.LAST_ENTRY, header.toByteArray());
+                byte[] reply =
+                        network.call(MemberIdentity.nodeOf(member), PeerRequest.LAST_ENTRY, header.toByteArray());
                 TermIndex last = TermIndex.valueOf(TermIndexProto.parseFrom(reply));
                 if (last.compareTo(TermIndex.valueOf(request.getCandidateLastEntry())) > 0) {
                     throw new IOException("member " + member + " has a later entry than the candidate");
@@ -204,7 +205,8 @@ public final class RaftMember implements Closeable {
                 }
                 highWater.advance(index);
                 // A leader's entries of its own term follow all that were committed in earlier terms.
-                if (index >= request.getLeaderCommit() && request.getPreviousLog().getTerm() == request.getLeaderTerm()) {
+                if (index >= request.getLeaderCommit()
+                        && request.getPreviousLog().getTerm() == request.getLeaderTerm()) {
                     adoptCopy();
                 }
             }

@@ -58,7 +58,7 @@ record RaftSegmentFile(Path path, long first, long last) {
         int position = 0;
         if (Arrays.equals(Arrays.copyOf(bytes, HEADER.length), HEADER)) {
             position = HEADER.length;
-            for (int end; (end = readEntry(bytes, position, entries)) > 0; ) {
+            for (int end; (end = readEntry(bytes, position, entries)) > 0;) {
                 position = end;
             }
         }

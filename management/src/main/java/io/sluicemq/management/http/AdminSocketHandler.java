@@ -64,7 +64,8 @@ public final class AdminSocketHandler implements AdminSocket.Handler {
             case "reload" -> reload(() -> call(routes::reload, request));
             case "users" -> reload(() -> ApiJson.object().put("users", reloadUsers.getAsInt()));
             default -> throw new IllegalArgumentException(
-                    "unknown command '" + command + "': expected one of why, addresses, links, release, reload, users, cluster");
+                    "unknown command '" + command
+                            + "': expected one of why, addresses, links, release, reload, users, cluster");
         };
     }
 

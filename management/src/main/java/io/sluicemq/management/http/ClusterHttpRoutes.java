@@ -43,10 +43,10 @@ final class ClusterHttpRoutes {
         return List.of(
                 HttpRoute.get("/api/cluster", AdminRole.MONITOR, "This node's view of the cluster", this::status),
                 HttpRoute.get("/api/cluster/can-stop", AdminRole.MONITOR,
-                                "Whether a majority remains if a node stops", this::canStop)
+                        "Whether a majority remains if a node stops", this::canStop)
                         .with("node", "string", "the node's name (default: this node)"),
                 HttpRoute.get("/api/cluster/operation", AdminRole.ADMINISTRATOR,
-                                "Waits for a change that returned 202", call -> await(call, call.query("id")))
+                        "Waits for a change that returned 202", call -> await(call, call.query("id")))
                         .with("id", "string", "the `operation` of that response"),
                 route("init", "Creates the cluster from this node's data", "empty"),
                 route("add", "Copies the data to a node and makes it a member", NODE),

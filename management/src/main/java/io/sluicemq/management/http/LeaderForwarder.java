@@ -50,9 +50,10 @@ public final class LeaderForwarder {
     /** Sets this node's handlers, and returns an admin socket handler that forwards when necessary. */
     public AdminSocket.Handler start(Supplier<HttpApi> http, AdminSocket.Handler commands) {
         local = new LocalHandlers(http, commands);
-        return request -> follower.getAsBoolean() && !LOCAL_COMMAND.matcher(request.path("command").asString("")).matches()
-                ? CompletableFuture.supplyAsync(() -> forwardCommand(request), Thread::startVirtualThread)
-                : commands.handle(request);
+        return request -> follower.getAsBoolean()
+                && !LOCAL_COMMAND.matcher(request.path("command").asString("")).matches()
+                        ? CompletableFuture.supplyAsync(() -> forwardCommand(request), Thread::startVirtualThread)
+                        : commands.handle(request);
     }
 
     boolean forwards(String path) {
@@ -108,7 +109,8 @@ public final class LeaderForwarder {
                     .join());
         } catch (CompletionException e) {
             int status = e.getCause() instanceof ClusterUnavailableException ? 503 : 400;
-            return ApiResponse.error(status, "failed", Objects.requireNonNullElse(e.getCause().getMessage(), e.getMessage()));
+            return ApiResponse.error(status, "failed",
+                    Objects.requireNonNullElse(e.getCause().getMessage(), e.getMessage()));
         }
     }
 }

@@ -20,7 +20,7 @@ final class XaHttpRoutes {
 
     private final BrokerAdmin broker;
     private final ListPaginator<XaBranchView> listing = new ListPaginator<XaBranchView>(
-                    branch -> branch.xid().toString(), Comparator.comparingLong(XaBranchView::ageMillis).reversed())
+            branch -> branch.xid().toString(), Comparator.comparingLong(XaBranchView::ageMillis).reversed())
             .key("vhost", XaBranchView::virtualHost)
             .key("user", XaBranchView::user)
             .key("state", XaBranchView::state)

@@ -140,7 +140,8 @@ final class BrokerMetrics {
                 gauge("sluicemq_transaction_memory_bytes", "Message memory used by uncommitted transactions.",
                         single(data -> data.broker().transactionBytes())),
                 gauge("sluicemq_xa_branches", "XA branches in any state.", count("xaBranches")),
-                gauge("sluicemq_xa_prepared_branches", "Prepared XA branches that await an outcome.", count("xaPrepared")),
+                gauge("sluicemq_xa_prepared_branches", "Prepared XA branches that await an outcome.",
+                        count("xaPrepared")),
                 gauge("sluicemq_xa_memory_bytes", "Memory of XA branches.", count("xaBytes")),
                 counter("sluicemq_xa_timeouts_total", "XA branches rolled back by a timeout.", count("xaTimeouts")),
                 counter("sluicemq_xa_heuristic_completions_total",
@@ -329,7 +330,8 @@ final class BrokerMetrics {
         return List.of(
                 gauge("sluicemq_queues_aggregated", "Number of queues aggregated under the label `(others)`.",
                         single(data -> data.queues().others().size())),
-                gauge("sluicemq_queue_messages", "Messages in the queue, by state: `ready`, `unsettled`, `delayed` or `dead-lettering`.",
+                gauge("sluicemq_queue_messages",
+                        "Messages in the queue, by state: `ready`, `unsettled`, `delayed` or `dead-lettering`.",
                         (data, points) -> {
                             byState(data, points, "ready", QueueView::readyMessages);
                             byState(data, points, "unsettled", QueueView::unsettledMessages);

@@ -37,7 +37,8 @@ final class ClusterMetrics {
                     members(member -> WORKING.contains(member.state()) ? 1 : 0)).by("member"),
             gauge("sluicemq_cluster_member_lag_entries", "Committed entries that the member has not applied.",
                     members(ClusterStatus.Member::lagEntries)).by("member"),
-            gauge("sluicemq_cluster_member_usable_bytes", "Disk space that the journal may use on the member; absent if unknown.",
+            gauge("sluicemq_cluster_member_usable_bytes",
+                    "Disk space that the journal may use on the member; absent if unknown.",
                     members(ClusterStatus.Member::usableBytes)).by("member"));
 
     /** The other metrics that a node without an engine exports. */

@@ -44,7 +44,8 @@ public final class HealthHttpRoutes {
                 HttpRoute.open(
                         "/health/ready",
                         "200 if the broker accepts messages, else 503 with the reasons", this::ready),
-                HttpRoute.open("/health/leader", "200 on the cluster's leader or a single broker, else 503", this::leader),
+                HttpRoute.open("/health/leader", "200 on the cluster's leader or a single broker, else 503",
+                        this::leader),
                 HttpRoute.open(
                         "/health/storage", "200 unless journal data is corrupt or unreadable, else 503",
                         this::storage));

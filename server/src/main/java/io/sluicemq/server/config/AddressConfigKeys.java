@@ -93,10 +93,10 @@ public final class AddressConfigKeys {
             .example("pause");
 
     public static final Option<Duration> CONSUMER_TIMEOUT = Option.of(
-                    "consumer-timeout",
-                    LimitConfigKeys.OPTIONAL_TIMEOUT,
-                    "Maximum time to acknowledge a delivery. After it, the consumer's channel or link is closed and its"
-                            + " messages are requeued. The argument `x-consumer-timeout` takes precedence.")
+            "consumer-timeout",
+            LimitConfigKeys.OPTIONAL_TIMEOUT,
+            "Maximum time to acknowledge a delivery. After it, the consumer's channel or link is closed and its"
+                    + " messages are requeued. The argument `x-consumer-timeout` takes precedence.")
             .example("30m");
 
     public static final Option<Integer> MAX_DELIVERY_ATTEMPTS = Option.of(

@@ -21,52 +21,52 @@ public final class ClusterConfigKeys {
             "1 to 63 letters, digits, hyphens and underscores", name -> name.matches("[A-Za-z0-9_-]{1,63}"));
 
     static final Option<String> NODE = Option.of(
-                    "node",
-                    NODE_NAME,
-                    "Name of this node in `nodes`. It cannot change once the node is a member.")
+            "node",
+            NODE_NAME,
+            "Name of this node in `nodes`. It cannot change once the node is a member.")
             .required()
             .example("name");
 
     static final Option<String> HOST = Option.of(
-                    "host",
-                    ListenerConfigKeys.LISTENER_HOST.type(),
-                    "Address on which this node listens for the other nodes. Any but a loopback address"
-                            + " requires `tls`.")
+            "host",
+            ListenerConfigKeys.LISTENER_HOST.type(),
+            "Address on which this node listens for the other nodes. Any but a loopback address"
+                    + " requires `tls`.")
             .defaultsTo("127.0.0.1");
 
     static final Option<String> NODE_HOST = Option.of(
-                    "host",
-                    ListenerConfigKeys.LISTENER_HOST.type(),
-                    "Host name or address of the node. With `tls`, the node's certificate must contain it.")
+            "host",
+            ListenerConfigKeys.LISTENER_HOST.type(),
+            "Host name or address of the node. With `tls`, the node's certificate must contain it.")
             .required()
             .example("a.internal");
 
     static final Option<Integer> PORT = Option.of(
-                    "port",
-                    OptionType.INT,
-                    "Port for elections and replication.")
+            "port",
+            OptionType.INT,
+            "Port for elections and replication.")
             .between(1, 65535)
             .defaultsTo(7672);
 
     static final Option<Integer> TRANSFER_PORT = Option.of(
-                    "transfer-port",
-                    OptionType.INT,
-                    "Port for catch-up and admin requests. Defaults to `port` + 1.")
+            "transfer-port",
+            OptionType.INT,
+            "Port for catch-up and admin requests. Defaults to `port` + 1.")
             .between(1, 65535)
             .example("7673");
 
     static final Option<Integer> FORWARD_PORT = Option.of(
-                    "forward-port",
-                    OptionType.INT,
-                    "Port for the clients that other nodes forward. Defaults to `port` + 2.")
+            "forward-port",
+            OptionType.INT,
+            "Port for the clients that other nodes forward. Defaults to `port` + 2.")
             .between(1, 65535)
             .example("7674");
 
     static final Option<String> CLIENT_URI = Option.of(
-                    "client-uri",
-                    LinkConfigKeys.URL,
-                    "Address at which clients reach the node. It is advertised to AMQP 1.0 clients for"
-                            + " failover, and is required with `follower-clients: redirect`.")
+            "client-uri",
+            LinkConfigKeys.URL,
+            "Address at which clients reach the node. It is advertised to AMQP 1.0 clients for"
+                    + " failover, and is required with `follower-clients: redirect`.")
             .example("amqps://a.example:5671");
 
     static final ConfigSectionMap NODES = new ConfigSectionMap(
@@ -76,51 +76,52 @@ public final class ClusterConfigKeys {
             new ConfigSection("NAME", "One node.", NODE_HOST, PORT, TRANSFER_PORT, FORWARD_PORT, CLIENT_URI));
 
     static final Option<Path> TLS_CERTIFICATE = Option.of(
-                    "certificate",
-                    OptionType.PATH,
-                    "PEM file with this node's certificate, valid for both server and client"
-                            + " authentication.")
+            "certificate",
+            OptionType.PATH,
+            "PEM file with this node's certificate, valid for both server and client"
+                    + " authentication.")
             .required()
             .example("node.pem");
 
     static final Option<Path> TLS_CA = Option.of(
-                    "ca",
-                    OptionType.PATH,
-                    "PEM file with the CA certificates of the nodes. Every certificate that they issue"
-                            + " gives full access to the cluster, so do not use the clients' CA.")
+            "ca",
+            OptionType.PATH,
+            "PEM file with the CA certificates of the nodes. Every certificate that they issue"
+                    + " gives full access to the cluster, so do not use the clients' CA.")
             .required()
             .example("cluster.pem");
 
     static final ConfigSection TLS = new ConfigSection(
-            "tls", "If present, nodes communicate over mutual TLS.", TLS_CERTIFICATE, ListenerConfigKeys.TLS_KEY, TLS_CA);
+            "tls", "If present, nodes communicate over mutual TLS.", TLS_CERTIFICATE, ListenerConfigKeys.TLS_KEY,
+            TLS_CA);
 
     static final Option<Duration> ELECTION_TIMEOUT = Option.of(
-                    "election-timeout",
-                    OptionType.DURATION,
-                    "A follower starts an election when the leader has been silent for between half of"
-                            + " this time and all of it.")
+            "election-timeout",
+            OptionType.DURATION,
+            "A follower starts an election when the leader has been silent for between half of"
+                    + " this time and all of it.")
             .between(Duration.ofMillis(100), Duration.ofMinutes(1))
             .defaultsTo(Duration.ofSeconds(1));
 
     static final Option<FollowerClients> FOLLOWER_CLIENTS = Option.of(
-                    "follower-clients",
-                    OptionType.oneOf(FollowerClients.class),
-                    "`forward`: a follower relays its clients to the leader. `redirect`: it redirects AMQP"
-                            + " 1.0 clients and disconnects others, so that they try their next address.")
+            "follower-clients",
+            OptionType.oneOf(FollowerClients.class),
+            "`forward`: a follower relays its clients to the leader. `redirect`: it redirects AMQP"
+                    + " 1.0 clients and disconnects others, so that they try their next address.")
             .defaultsTo(FollowerClients.FORWARD);
 
     static final Option<Long> CATCH_UP_LOG = Option.of(
-                    "catch-up-log",
-                    OptionType.SIZE,
-                    "Size of the Raft log that is kept for lagging followers. A follower that is further"
-                            + " behind copies journal files.")
+            "catch-up-log",
+            OptionType.SIZE,
+            "Size of the Raft log that is kept for lagging followers. A follower that is further"
+                    + " behind copies journal files.")
             .atLeast(0L)
             .defaultsTo(1L << 30);
 
     static final Option<Long> CATCH_UP_RATE = Option.of(
-                    "catch-up-rate",
-                    OptionType.SIZE.where("a size of at least 1KiB", size -> size >= 1024).orNone(0L),
-                    "Maximum bytes per second for copying journal files to a follower.")
+            "catch-up-rate",
+            OptionType.SIZE.where("a size of at least 1KiB", size -> size >= 1024).orNone(0L),
+            "Maximum bytes per second for copying journal files to a follower.")
             .defaultsTo(100L << 20);
 
     static final ConfigSection CLUSTER = new ConfigSection(

@@ -61,7 +61,8 @@ final class ConfigJsonCodec {
             T value = json.isArray() ? option.type().ofElements(elements) : option.parse(json.asString());
             target.set(option, value, target.location());
         } catch (InvalidOptionValueException e) {
-            throw new IllegalArgumentException(target.location() + ": " + option.key() + ": expected " + e.expected(), e);
+            throw new IllegalArgumentException(target.location() + ": " + option.key() + ": expected " + e.expected(),
+                    e);
         }
     }
 }

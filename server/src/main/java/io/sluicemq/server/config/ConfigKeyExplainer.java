@@ -92,7 +92,9 @@ public final class ConfigKeyExplainer {
                         ? "none"
                         : option.defaultText());
         field(text, "changes",
-                ServerConfigKeys.RELOADABLE.contains(topLevel) || ClusterConfigKeys.isReloadable(path) ? "on sluicemq reload" : "after a restart");
+                ServerConfigKeys.RELOADABLE.contains(topLevel) || ClusterConfigKeys.isReloadable(path)
+                        ? "on sluicemq reload"
+                        : "after a restart");
         if (topLevel instanceof ConfigSectionList) {
             field(text, "variable", "for the whole list: SLUICEMQ__" + ConfigKeyPath.variable(topLevel.key()));
         } else {

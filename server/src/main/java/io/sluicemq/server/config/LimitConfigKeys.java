@@ -87,10 +87,10 @@ public final class LimitConfigKeys {
             .orNone(Duration.ZERO);
 
     public static final Option<Duration> TRANSACTION_TIMEOUT = Option.of(
-                    "transaction-timeout",
-                    OPTIONAL_TIMEOUT,
-                    "Maximum time that a transaction with publishes or acknowledgements may be idle before it is"
-                            + " rolled back.")
+            "transaction-timeout",
+            OPTIONAL_TIMEOUT,
+            "Maximum time that a transaction with publishes or acknowledgements may be idle before it is"
+                    + " rolled back.")
             .defaultsTo(Duration.ofMinutes(30));
 
     private static final int DEFAULT_MESSAGE_MEMORY_PERCENT = 40;

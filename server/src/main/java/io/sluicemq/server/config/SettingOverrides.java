@@ -123,8 +123,8 @@ public final class SettingOverrides {
         Map<String, VirtualHostQuotas> quotas = new HashMap<>();
         for (String name : hosts) {
             Map<String, Long> limits = hostLimits(base, name);
-            stored.virtualHostLimits().getOrDefault(name, Map.of()).forEach((key, value) ->
-                    limits.compute(key, (_, _) -> value.equals(UNLIMITED) ? null : parse(hostLimit(key), value)));
+            stored.virtualHostLimits().getOrDefault(name, Map.of()).forEach((key, value) -> limits.compute(key,
+                    (_, _) -> value.equals(UNLIMITED) ? null : parse(hostLimit(key), value)));
             quotas.put(name, new VirtualHostQuotas(
                     limits.getOrDefault(VhostConfigKeys.HOST_MAX_CONNECTIONS.key(), Quota.UNLIMITED),
                     limits.getOrDefault(VhostConfigKeys.HOST_MAX_QUEUES.key(), Quota.UNLIMITED),

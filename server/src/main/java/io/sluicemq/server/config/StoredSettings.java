@@ -34,7 +34,8 @@ public record StoredSettings(
 
     private static final JsonMapper JSON = JsonMapper.builder()
             .propertyNamingStrategy(PropertyNamingStrategies.KEBAB_CASE)
-            .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES, DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+            .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES,
+                    DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
             .build();
 
     public static StoredSettings empty() {
@@ -46,7 +47,8 @@ public record StoredSettings(
         try {
             JsonNode json = JSON.readTree(text);
             if (json.path("format").asInt(0) != FORMAT) {
-                throw new IllegalArgumentException("expected format " + FORMAT + ", found '" + json.path("format") + "'");
+                throw new IllegalArgumentException(
+                        "expected format " + FORMAT + ", found '" + json.path("format") + "'");
             }
             return JSON.treeToValue(json, StoredSettings.class);
         } catch (JacksonException e) {
@@ -111,7 +113,8 @@ public record StoredSettings(
                 }
             }
             if (!lost.isEmpty()) {
-                reverted.add(list.key() + " of " + name + " (reverted: " + String.join(", ", lost) + ", set at run time)");
+                reverted.add(
+                        list.key() + " of " + name + " (reverted: " + String.join(", ", lost) + ", set at run time)");
             }
         });
         overrides.values().removeIf(Map::isEmpty);

@@ -27,7 +27,6 @@ public record UserConfig(
         this(name, password, virtualHosts, loopbackOnly, role, permissions, limits, link, null);
     }
 
-
     /** Creates a user with all permissions. */
     public UserConfig(String name, String password, Set<String> virtualHosts, boolean loopbackOnly) {
         this(name, password, virtualHosts, loopbackOnly, Optional.empty(), null, UserLimits.NONE, false);

@@ -58,7 +58,8 @@ public record StoredUser(
 
     UserView toView() {
         return new UserView(
-                name, role, loopbackOnly, password != null, true, Optional.of(patterns(permissions)), limits, link, tags);
+                name, role, loopbackOnly, password != null, true, Optional.of(patterns(permissions)), limits, link,
+                tags);
     }
 
     static Map<String, PermissionPatterns> patterns(Map<String, PermissionGrant> grants) {

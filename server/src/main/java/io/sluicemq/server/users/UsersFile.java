@@ -116,13 +116,15 @@ public final class UsersFile {
         List<ConfigProblem> problems = new ArrayList<>();
         try {
             return contents(
-                    YamlConfigReader.read(text, "replicated users", UserConfigKeys.USERS_FILE_ROOT, problems), problems);
+                    YamlConfigReader.read(text, "replicated users", UserConfigKeys.USERS_FILE_ROOT, problems),
+                    problems);
         } catch (ConfigException e) {
             throw new IllegalArgumentException(e.getMessage(), e);
         }
     }
 
-    private static UsersFileContents contents(ConfigValues settings, List<ConfigProblem> problems) throws ConfigException {
+    private static UsersFileContents contents(ConfigValues settings, List<ConfigProblem> problems)
+            throws ConfigException {
         List<StoredUser> users = new ArrayList<>();
         for (ConfigValues section : settings.list(UserConfigKeys.STORED_USERS)) {
             section.find(UserConfigKeys.USER_NAME).ifPresent(name -> users.add(new StoredUser(

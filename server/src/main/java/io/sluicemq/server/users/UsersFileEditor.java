@@ -214,7 +214,8 @@ public final class UsersFileEditor {
             UsersFileContents before = UsersFile.parse(
                     AdminSocketClient.request(member, request, TIMEOUT).path("users").asString());
             UsersFileContents after = change.apply(before);
-            request.put("before", UsersFile.text(before.minus(after))).put("after", UsersFile.text(after.minus(before)));
+            request.put("before", UsersFile.text(before.minus(after))).put("after",
+                    UsersFile.text(after.minus(before)));
             AdminSocketClient.request(member, request, TIMEOUT);
         } catch (UserChangeException e) {
             return rejected(e);

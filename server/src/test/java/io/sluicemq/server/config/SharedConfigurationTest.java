@@ -18,7 +18,8 @@ class SharedConfigurationTest {
         ConfigValues own = YamlConfigReader.read(Path.of(getClass().getResource("/deprecated-keys.yaml").toURI()),
                 ServerConfigKeys.ROOT, problems);
         ConfigKeyPath.of("users", own.location()).set(own,
-                "[{name: ann, password: espresso, permissions: [{virtual-host: /, read: ['a,b'], write: []}]}]", problems);
+                "[{name: ann, password: espresso, permissions: [{virtual-host: /, read: ['a,b'], write: []}]}]",
+                problems);
         ConfigKeyPath.of("address-settings[x].max-size-bytes", own.location()).set(own, "none", problems);
         ConfigKeyPath.of("limits.max-message-size", own.location()).set(own, "1048577", problems);
         ServerConfig expected = ServerConfig.of(own, problems);
@@ -30,7 +31,8 @@ class SharedConfigurationTest {
         assertThat(json.toString()).doesNotContain("espresso").isEqualTo(SharedConfiguration.of(own, json).toString());
         assertThat(actual.users().getFirst().hash().isHashOf("espresso")).isTrue();
         assertThat(actual.users().getFirst().access()).isEqualTo(expected.users().getFirst().access());
-        assertThat(actual.addressSettings().rules()).hasSizeGreaterThan(1).isEqualTo(expected.addressSettings().rules());
+        assertThat(actual.addressSettings().rules()).hasSizeGreaterThan(1)
+                .isEqualTo(expected.addressSettings().rules());
         assertThat(actual.addressSettings().topics()).isEqualTo(expected.addressSettings().topics());
         assertThat(actual.virtualHostLimits()).isEqualTo(expected.virtualHostLimits());
         assertThat(actual.limits().maxMessageSize()).isEqualTo(1_048_577);

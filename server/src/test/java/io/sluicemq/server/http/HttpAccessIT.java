@@ -65,7 +65,8 @@ class HttpAccessIT {
     }
 
     /** Routes that need no login on a loopback server. */
-    private static final Set<String> OPEN = Set.of("/metrics", "/health/live", "/health/ready", "/health/leader", "/health/storage");
+    private static final Set<String> OPEN =
+            Set.of("/metrics", "/health/live", "/health/ready", "/health/leader", "/health/storage");
 
     @Test
     void shouldRequireLoginForAllNonPublicRoutes() {

@@ -65,7 +65,8 @@ class RuntimeSettingsIT {
         return factory.newConnection().createChannel(); // closed by the broker
     }
 
-    private static void fill(Channel channel, String queue, int messages, Map<String, Object> arguments) throws Exception {
+    private static void fill(Channel channel, String queue, int messages, Map<String, Object> arguments)
+            throws Exception {
         channel.queueDeclare(queue, true, false, false, arguments);
         channel.confirmSelect();
         for (int i = 0; i < messages; i++) {
@@ -120,7 +121,8 @@ class RuntimeSettingsIT {
         broker.users().grant("ann", "shop", new PermissionPatterns(List.of("#"), List.of(), List.of()), "test");
         Channel channel = connect("shop");
         fill(channel, "q", 2, null);
-        fill(channel, "expiring", 5, Map.of("x-message-ttl", 0, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "q"));
+        fill(channel, "expiring", 5,
+                Map.of("x-message-ttl", 0, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "q"));
         channel.exchangeDeclare("events", "topic", true);
         channel.queueBind("q", "events", "#");
         channel.exchangeBind("amq.fanout", "amq.topic", "#");
@@ -139,7 +141,8 @@ class RuntimeSettingsIT {
         assertThatThrownBy(() -> connect("shop")).isInstanceOf(IOException.class);
         assertThat(broker.users().find("ann").orElseThrow().permissions()).contains(Map.of());
         assertThat(broker.counters().queues()).isZero();
-        await().untilAsserted(() -> assertThat(http.get("/api/overview").json().at("/memory/message_bytes").asLong()).isZero());
+        await().untilAsserted(
+                () -> assertThat(http.get("/api/overview").json().at("/memory/message_bytes").asLong()).isZero());
         assertThat(http.delete("/api/vhosts/shop").status()).isEqualTo(404);
 
         restoreBackup(yaml + "virtual-hosts: [/, shop]");
@@ -178,7 +181,8 @@ class RuntimeSettingsIT {
 
         for (String corrupt : List.of("", "{\"format\":1", "{\"format\":1}", "{\"format\":2}")) {
             Files.writeString(dir.resolve("data/settings.json"), corrupt);
-            assertThatThrownBy(() -> restart("data", "")).isInstanceOf(StartupException.class).hasMessageContaining("settings.json");
+            assertThatThrownBy(() -> restart("data", "")).isInstanceOf(StartupException.class)
+                    .hasMessageContaining("settings.json");
         }
     }
 }

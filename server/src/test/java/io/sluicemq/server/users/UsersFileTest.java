@@ -57,7 +57,8 @@ class UsersFileTest {
         UsersFileContents written = file.change(users -> users
                 .with(user("ann"))
                 .with(user("\"quo\\ted\": é\u200b#"))
-                .with(new StoredUser("certified", null, Optional.empty(), false, Map.of(), UserLimits.NONE, true, List.of())));
+                .with(new StoredUser("certified", null, Optional.empty(), false, Map.of(), UserLimits.NONE, true,
+                        List.of())));
         assertThat(file.read()).isEqualTo(written);
         assertThat(file.read().users()).hasSize(3).contains(user("ann"));
     }

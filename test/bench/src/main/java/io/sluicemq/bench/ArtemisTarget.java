@@ -48,7 +48,8 @@ final class ArtemisTarget implements BenchmarkTarget {
     @Override
     public Optional<String> skipReason(BenchmarkScenario scenario) {
         return scenario.skipUnless(
-                BenchmarkProtocol.AMQP091, BenchmarkProtocol.AMQP10, BenchmarkProtocol.CORE, BenchmarkProtocol.OPENWIRE);
+                BenchmarkProtocol.AMQP091, BenchmarkProtocol.AMQP10, BenchmarkProtocol.CORE,
+                BenchmarkProtocol.OPENWIRE);
     }
 
     @Override

@@ -31,7 +31,8 @@ final class BenchmarkCluster {
     /** Below the ephemeral range, so that no outgoing connection takes the port of a stopped node. */
     private final int firstPort = new Random()
             .ints(10_000, 30_000)
-            .filter(first -> IntStream.range(first, first + NODES * PORTS_PER_NODE).noneMatch(ProcessSandbox::isListening))
+            .filter(first -> IntStream.range(first, first + NODES * PORTS_PER_NODE)
+                    .noneMatch(ProcessSandbox::isListening))
             .findFirst()
             .orElseThrow();
 
@@ -86,16 +87,17 @@ final class BenchmarkCluster {
         for (int node = 0; node < NODES; node++) {
             int port = port(node);
             leader = await(node, status -> status.hasNonNull("leader")
-                            && status.path("failures_tolerated").asInt() == 1
-                            && status.findValues("lag_entries").stream().allMatch(lag -> lag.asLong() == 0)
-                            && BenchmarkTarget.acceptsClients(port))
+                    && status.path("failures_tolerated").asInt() == 1
+                    && status.findValues("lag_entries").stream().allMatch(lag -> lag.asLong() == 0)
+                    && BenchmarkTarget.acceptsClients(port))
                     .path("leader")
                     .asString();
         }
         return Integer.parseInt(leader.substring(1));
     }
 
-    private JsonNode await(int node, Predicate<JsonNode> condition) throws BenchmarkTargetException, InterruptedException {
+    private JsonNode await(int node, Predicate<JsonNode> condition)
+            throws BenchmarkTargetException, InterruptedException {
         var last = new AtomicReference<JsonNode>();
         sandbox.awaitReady(name(node), processes[node], SluiceMqTarget.RECOVERY_TIMEOUT, 250, () -> {
             last.set(status(node));
@@ -106,7 +108,8 @@ final class BenchmarkCluster {
 
     private JsonNode status(int node) {
         try {
-            URLConnection request = URI.create("http://127.0.0.1:" + (port(node) + 1) + "/api/cluster").toURL().openConnection();
+            URLConnection request =
+                    URI.create("http://127.0.0.1:" + (port(node) + 1) + "/api/cluster").toURL().openConnection();
             request.setReadTimeout(10_000);
             request.setRequestProperty("Authorization", "Basic Z3Vlc3Q6Z3Vlc3Q="); // guest:guest
             try (InputStream body = request.getInputStream()) {

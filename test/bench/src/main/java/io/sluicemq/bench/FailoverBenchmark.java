@@ -94,7 +94,7 @@ public final class FailoverBenchmark implements Callable<Integer> {
 
     /** Reconnects until a publish is confirmed, and returns the {@link System#nanoTime} of the confirm. */
     private long awaitConfirm(int port) throws Exception {
-        for (long start = System.nanoTime(); ; Thread.sleep(20)) {
+        for (long start = System.nanoTime();; Thread.sleep(20)) {
             try (Connection connection = factory(port).newConnection()) {
                 return publishAndVerify(connection.createChannel());
             } catch (IOException | TimeoutException | ShutdownSignalException e) {

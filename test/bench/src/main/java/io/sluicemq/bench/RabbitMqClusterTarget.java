@@ -36,13 +36,15 @@ final class RabbitMqClusterTarget implements BenchmarkTarget {
     public void prepare(ProcessSandbox sandbox) throws BenchmarkTargetException, InterruptedException {
         if (!Files.exists(prefix)) {
             List<String> install = List.of(
-                    "micromamba", "create", "-y", "-q", "-p", prefix.toString(), "-c", "conda-forge", "rabbitmq-server=4.2");
+                    "micromamba", "create", "-y", "-q", "-p", prefix.toString(), "-c", "conda-forge",
+                    "rabbitmq-server=4.2");
             sandbox.run("micromamba", sandbox.directory(), Map.of(), TIMEOUT, install);
         }
     }
 
     @Override
-    public Instance start(ProcessSandbox sandbox, int subscribers) throws BenchmarkTargetException, InterruptedException {
+    public Instance start(ProcessSandbox sandbox, int subscribers)
+            throws BenchmarkTargetException, InterruptedException {
         Path bin = prefix.resolve("bin");
         int mapperPort = RabbitMqTarget.startPortMapper(sandbox, bin.resolve("epmd").toString());
         List<Long> pids = new ArrayList<>();
@@ -52,7 +54,8 @@ final class RabbitMqClusterTarget implements BenchmarkTarget {
         // Each node joins those that are already running.
         for (int node = 1; node <= BenchmarkCluster.NODES; node++) {
             int port = ProcessSandbox.freePort();
-            config.append("cluster_formation.classic_config.nodes.%d = %s%n".formatted(node, RabbitMqTarget.nodeName(port)));
+            config.append(
+                    "cluster_formation.classic_config.nodes.%d = %s%n".formatted(node, RabbitMqTarget.nodeName(port)));
             environment = RabbitMqTarget.environment(sandbox, port, mapperPort, config.toString());
             environment.put("PATH", bin + ":" + System.getenv("PATH"));
             String name = "rabbitmq-" + node;
@@ -61,7 +64,8 @@ final class RabbitMqClusterTarget implements BenchmarkTarget {
             pids.addAll(ProcessSandbox.processTree(process));
             lastPort = port;
         }
-        List<String> check = List.of(bin + "/rabbitmqctl", "await_online_nodes", Integer.toString(BenchmarkCluster.NODES));
+        List<String> check =
+                List.of(bin + "/rabbitmqctl", "await_online_nodes", Integer.toString(BenchmarkCluster.NODES));
         sandbox.run("rabbitmqctl", sandbox.directory(), environment, TIMEOUT, check);
         return new Instance(lastPort, pids);
     }
@@ -72,6 +76,7 @@ final class RabbitMqClusterTarget implements BenchmarkTarget {
             throws BenchmarkTargetException, InterruptedException {
         List<String> options = new ArrayList<>(scenario.options());
         options.addAll(List.of("--queue-args", "x-queue-type=quorum"));
-        return LoadGeneratorProcess.result(sandbox, LoadGeneratorProcess.begin(sandbox, running, options, timing), timing);
+        return LoadGeneratorProcess.result(sandbox, LoadGeneratorProcess.begin(sandbox, running, options, timing),
+                timing);
     }
 }

@@ -34,7 +34,8 @@ final class SluiceMqClusterTarget implements BenchmarkTarget {
     }
 
     @Override
-    public Instance start(ProcessSandbox sandbox, int subscribers) throws BenchmarkTargetException, InterruptedException {
+    public Instance start(ProcessSandbox sandbox, int subscribers)
+            throws BenchmarkTargetException, InterruptedException {
         var cluster = new BenchmarkCluster(sandbox, single.launcher());
         return new Instance(cluster.port(cluster.awaitLeader()), cluster.pids());
     }

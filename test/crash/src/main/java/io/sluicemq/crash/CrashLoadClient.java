@@ -29,9 +29,10 @@ public interface CrashLoadClient {
         factory.setPort(port);
         factory.setAutomaticRecoveryEnabled(false);
         factory.setRequestedHeartbeat(0);
-        factory.setSaslConfig(offered ->
-                (List.of(offered).contains("ANONYMOUS") ? DefaultSaslConfig.ANONYMOUS : DefaultSaslConfig.PLAIN)
-                        .getSaslMechanism(offered));
+        factory.setSaslConfig(offered -> (List.of(offered).contains("ANONYMOUS")
+                ? DefaultSaslConfig.ANONYMOUS
+                : DefaultSaslConfig.PLAIN)
+                .getSaslMechanism(offered));
         return factory;
     }
 

@@ -124,7 +124,8 @@ public final class MessageGroups {
             if (each.groups < chosen.groups
                     && !each.browses()
                     && each.rank() == consumer.rank()
-                    && (each.canTake() || each.hasDemand() && each.isWindowOpen() && each.unsettled() <= consumer.unsettled())
+                    && (each.canTake()
+                            || each.hasDemand() && each.isWindowOpen() && each.unsettled() <= consumer.unsettled())
 
                     && consumers.isEligible(each)
                     && each.matchCost(entry) <= MessageFilter.INLINE_COST

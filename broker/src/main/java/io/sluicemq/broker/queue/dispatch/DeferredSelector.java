@@ -48,8 +48,9 @@ final class DeferredSelector {
             }
             if (cost > MessageFilter.MAX_COST) {
                 boolean deadLetters = queue.options().deadLetters(DeadLetterEvent.Reason.REJECTED);
-                queue.metrics().onLimitExceeded("selector of " + queue + " over the matching work limit; the message is "
-                        + (deadLetters ? "dead-lettered" : "treated as a match"));
+                queue.metrics()
+                        .onLimitExceeded("selector of " + queue + " over the matching work limit; the message is "
+                                + (deadLetters ? "dead-lettered" : "treated as a match"));
                 if (!deadLetters) {
                     return markMatched(entry); // it may match, so dropping it could lose a confirmed message
                 }

@@ -60,7 +60,8 @@ public final class LastValueIndex {
     private boolean sweepScheduled;
 
     public LastValueIndex(
-            QueueContext queue, ReadyMessages ready, DequeueHandler dequeue, Dispatcher dispatcher, Runnable onScanned) {
+            QueueContext queue, ReadyMessages ready, DequeueHandler dequeue, Dispatcher dispatcher,
+            Runnable onScanned) {
         this.queue = queue;
         this.ready = ready;
         this.dequeue = dequeue;

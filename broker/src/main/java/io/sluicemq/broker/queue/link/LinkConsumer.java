@@ -157,7 +157,8 @@ public final class LinkConsumer {
 
     private void rejectTooLarge(QueueEntry entry, long bytes, List<DeadLetterEvent> deaths) {
         Outcome outcome = refused(entry, deaths,
-                "a message of " + bytes + " bytes exceeds the peer's size limit of " + spec.maxMessageBytes() + " bytes");
+                "a message of " + bytes + " bytes exceeds the peer's size limit of " + spec.maxMessageBytes()
+                        + " bytes");
         entry.releaseMessage();
         entry.settle(outcome);
         if (!closed) {

@@ -80,9 +80,9 @@ public enum ArgumentValidator {
     /** Returns {@code x-consumer-timeout}, or the fallback if it is absent or invalid. */
     public static long consumerTimeoutMillis(Map<String, Object> arguments, long fallback) {
         return arguments.get(CONSUMER_TIMEOUT) instanceof Number number
-                        && !(number instanceof Double || number instanceof Float)
-                        && number.longValue() > 0
-                ? Math.min(number.longValue(), MAX_TIMEOUT_MILLIS)
-                : fallback;
+                && !(number instanceof Double || number instanceof Float)
+                && number.longValue() > 0
+                        ? Math.min(number.longValue(), MAX_TIMEOUT_MILLIS)
+                        : fallback;
     }
 }

@@ -118,7 +118,8 @@ public final class DeadLetterBacklog {
 
     /** Like {@link #add}, for a message that expired in the paged index. */
     public void addExpired(long location, int share, int sizeBytes, MessageCapacityCharge charge) {
-        append(new WaitingDeadLetter(null, location, share, sizeBytes, charge, DeadLetterEvent.Reason.EXPIRED, null, null));
+        append(new WaitingDeadLetter(null, location, share, sizeBytes, charge, DeadLetterEvent.Reason.EXPIRED, null,
+                null));
     }
 
     private void append(WaitingDeadLetter deadLetter) {
@@ -179,7 +180,8 @@ public final class DeadLetterBacklog {
         addMemory(-first.memoryBytes());
         dequeue.correctSize(message, first.sizeBytes);
         waiting.removeFirst();
-        queue.deadLetters().deadLetter(message, first.reason, first.description, position, first.share, first.completion);
+        queue.deadLetters().deadLetter(message, first.reason, first.description, position, first.share,
+                first.completion);
     }
 
     private void dropFirst() {

@@ -225,7 +225,8 @@ public final class DequeueHandler {
         if (queue.options().deadLetters(reason)
                 && (reason != DeadLetterEvent.Reason.MAX_LENGTH || !isDeadLetterBacklogFull())) {
             journaled.addDeadLetter(
-                    reason, ready.level(message.priority()), position, share, message.headerBytes(), message.bodyBytes(),
+                    reason, ready.level(message.priority()), position, share, message.headerBytes(),
+                    message.bodyBytes(),
                     expiresAtMillis);
             hasDeadLettered = true;
             boolean recorded = committed || queue.options().deadLettersAtLeastOnce(reason);

@@ -40,7 +40,8 @@ final class AlternateExchangeDrain {
                 session.fail(
                         id,
                         ExecutionError.PRECONDITION_FAILED,
-                        "queue '" + queue + "' was not deleted: its messages cannot be moved to its alternate exchange");
+                        "queue '" + queue
+                                + "' was not deleted: its messages cannot be moved to its alternate exchange");
             } else {
                 remainingBeforeBatch = remaining;
                 session.commands().beginRequest();

@@ -161,7 +161,8 @@ final class OutgoingTransfers {
     }
 
     private static <D> void remove(
-            UnackedDeliveries<D, Subscription> from, long[] bounds, UnackedDeliveries.Visitor<D, Subscription> visitor) {
+            UnackedDeliveries<D, Subscription> from, long[] bounds,
+            UnackedDeliveries.Visitor<D, Subscription> visitor) {
         for (int i = 0; i < bounds.length; i += 2) {
             from.removeRange(bounds[i], bounds[i + 1], visitor);
         }
@@ -170,8 +171,8 @@ final class OutgoingTransfers {
     /** Takes the browsed messages that are still available out of their queues (spec, message.acquire). */
     void acquire(long id, long[] bounds) {
         Acquisition acquisition = new Acquisition(id);
-        remove(browsed, bounds, (transfer, message, subscription) ->
-                acquisition.candidates.put(transfer, new Candidate(transfer, message, subscription)));
+        remove(browsed, bounds, (transfer, message, subscription) -> acquisition.candidates.put(transfer,
+                new Candidate(transfer, message, subscription)));
         session.commands().beginRequest();
         acquisition.next();
     }

@@ -140,14 +140,15 @@ final class TopologyCommands {
         };
         broker.isBound(wanted.source(), queue, null, session.request(id, status -> {
             result.set("queue-not-matched", queue != null && status != BindingStatus.YES);
-            broker.isBound(wanted.source(), status == BindingStatus.YES ? queue : null, key, session.request(id, onKey));
+            broker.isBound(wanted.source(), status == BindingStatus.YES ? queue : null, key,
+                    session.request(id, onKey));
         }));
     }
 
     /** Qpid JMS deletes a durable subscription unless its selector and no-local flag match. */
     private void queryArguments(long id, BindingSpec wanted, StructBuilder result) {
-        broker.describeQueue(wanted.destination(), session.request(id, queue ->
-                broker.findBindings(wanted, session.request(id, found -> {
+        broker.describeQueue(wanted.destination(),
+                session.request(id, queue -> broker.findBindings(wanted, session.request(id, found -> {
                     boolean matched = found.stream().anyMatch(each -> hasArguments(each, queue, wanted.arguments()));
                     session.respond(id, result.set("args-not-matched", !matched));
                 }))));

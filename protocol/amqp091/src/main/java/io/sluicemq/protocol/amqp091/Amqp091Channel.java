@@ -216,7 +216,8 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
 
     @Override
     public boolean isBlocked(ParkedFrame frame) {
-        return frame instanceof ParkedFrame.Publish publish && isBlockedByAlarm(publish.exchange(), publish.routingKey());
+        return frame instanceof ParkedFrame.Publish publish
+                && isBlockedByAlarm(publish.exchange(), publish.routingKey());
     }
 
     @Override

@@ -14,7 +14,8 @@ import java.util.Map;
  * @param supportsFlow whether the client is known to stop publishing on channel.flow
  */
 record Amqp091ClientCapabilities(
-        String product, String connectionName, String clientId, Map<?, ?> capabilities, boolean qpidJms, boolean supportsFlow) {
+        String product, String connectionName, String clientId, Map<?, ?> capabilities, boolean qpidJms,
+        boolean supportsFlow) {
 
     /** Used until connection.start-ok has been received. */
     static final Amqp091ClientCapabilities UNKNOWN = new Amqp091ClientCapabilities("", "", "", Map.of(), false, false);

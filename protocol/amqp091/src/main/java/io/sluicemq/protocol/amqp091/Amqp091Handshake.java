@@ -179,6 +179,7 @@ final class Amqp091Handshake {
         login.renew(
                 method.newSecret(),
                 () -> FrameEncoder.connectionUpdateSecretOk(connection.out()),
-                error -> connection.fail(ProtocolFault.at(method.id(), ReplyCode.NOT_ALLOWED, "New secret was refused")));
+                error -> connection
+                        .fail(ProtocolFault.at(method.id(), ReplyCode.NOT_ALLOWED, "New secret was refused")));
     }
 }

@@ -70,7 +70,9 @@ public final class Amqp091MessageFormat implements MessageFormat {
             case "JMSPriority" -> properties.has(BasicProperty.PRIORITY) ? properties.priority() : DEFAULT_PRIORITY;
             case "JMSDeliveryMode" -> message.durable() ? "PERSISTENT" : "NON_PERSISTENT";
             case "JMSTimestamp" ->
-                Amqp091ToPortableConverter.creationTime(properties) instanceof Instant time ? time.toEpochMilli() : null;
+                Amqp091ToPortableConverter.creationTime(properties) instanceof Instant time
+                        ? time.toEpochMilli()
+                        : null;
             case "JMSMessageID" -> properties.messageId();
             case "JMSCorrelationID" -> properties.correlationId();
             case "JMSType" -> properties.type();

@@ -2,8 +2,8 @@ package io.sluicemq.protocol.amqp091;
 
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.ConsumerSpec.CreditMode;
 import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.ConsumerSpec.CreditMode;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Delivery.Outcome;
@@ -532,7 +532,8 @@ final class ChannelConsumeHandler {
             }
         }
         SessionTransaction<ChannelConsumer> transaction = transactionFor(outcome);
-        UnackedDeliveries.Visitor<Delivery, ChannelConsumer> visitor = transaction != null ? addToTransaction : visitor(outcome);
+        UnackedDeliveries.Visitor<Delivery, ChannelConsumer> visitor =
+                transaction != null ? addToTransaction : visitor(outcome);
         if (!multiple) {
             unacked.remove(deliveryTag, visitor);
         } else {
@@ -599,10 +600,11 @@ final class ChannelConsumeHandler {
     void recover(int method, boolean requeues) {
         if (method == MethodId.BASIC_RECOVER) {
             FrameEncoder.basicRecoverOk(connection.out(), channel.number());
-        } else if (method == MethodId.BASIC_RECOVER_SYNC
-                || connection.version() == WireVersion.AMQP_0_8 && connection.peer().qpidJms()) {
-            FrameEncoder.basicRecoverSyncOk(connection.out(), channel.number());
-        }
+        } else
+            if (method == MethodId.BASIC_RECOVER_SYNC
+                    || connection.version() == WireVersion.AMQP_0_8 && connection.peer().qpidJms()) {
+                        FrameEncoder.basicRecoverSyncOk(connection.out(), channel.number());
+                    }
         unacked.removeUpTo(lastDeliveryTag, requeues ? requeue : resend);
         limiter.dispatch();
     }

@@ -44,7 +44,8 @@ record QpidRedeclarations(Amqp091Channel channel, Amqp091Connection connection) 
         connection.session().findBindings(binding, channel.request(method, found -> {
             if (found.size() == 1 && selectorOf(found.getFirst()) instanceof String old && !old.equals(selector)) {
                 connection.session().describeQueue(
-                        binding.destination(), channel.request(method, spec -> recreate(spec, method, _ -> bind.run())));
+                        binding.destination(),
+                        channel.request(method, spec -> recreate(spec, method, _ -> bind.run())));
             } else {
                 bind.run();
             }

@@ -152,7 +152,7 @@ final class Amqp10Handshake implements ConnectionHandshake {
                         in.skipBytes(Amqp10ProtocolHeader.LENGTH);
                         sendHeader();
                         step = Step.AUTHENTICATING;
-            login.begin("ANONYMOUS", new byte[0], new SaslListener());
+                        login.begin("ANONYMOUS", new byte[0], new SaslListener());
                     } else {
                         in.skipBytes(in.readableBytes());
                         connection.out()
@@ -321,7 +321,8 @@ final class Amqp10Handshake implements ConnectionHandshake {
                 ? open.getHostname() != null && open.getHostname().startsWith(VIRTUAL_HOST_PREFIX)
                 : product.startsWith("RabbitMQ");
         return rabbitMq
-                ? Map.of(Symbol.valueOf("version"), RABBITMQ_FEATURE_LEVEL, Symbol.valueOf("node"), options.containerId())
+                ? Map.of(Symbol.valueOf("version"), RABBITMQ_FEATURE_LEVEL, Symbol.valueOf("node"),
+                        options.containerId())
                 : null;
     }
 

@@ -87,7 +87,8 @@ public final class Amqp10Protocol implements Protocol {
     public ProtocolEngine open(TransportConnection transport) {
         ConnectionLogger log = new ConnectionLogger(transport.loop(), transport.name(), handshakeLogLimiter, LOG);
         return new Amqp10Connection(transport, options, links, log, limits,
-                connection -> new Amqp10Handshake(connection, transport, broker, authenticator, options, acceptor, failoverServers));
+                connection -> new Amqp10Handshake(connection, transport, broker, authenticator, options, acceptor,
+                        failoverServers));
     }
 
     /** Starts the handshake on a connection that this broker has opened to another one. */
@@ -96,7 +97,8 @@ public final class Amqp10Protocol implements Protocol {
         ConnectionLogger log = new ConnectionLogger(
                 transport.loop(), transport.name(), LOG, (event, format, arguments) -> LOG.debug(format, arguments));
         Amqp10Connection connection = new Amqp10Connection(
-                transport, options, links, log, limits, created -> new OutboundHandshake(created, broker, login, handler));
+                transport, options, links, log, limits,
+                created -> new OutboundHandshake(created, broker, login, handler));
         connection.setPeerHandler(handler);
         connection.out().writeBytes(Amqp10ProtocolHeader.SASL_BYTES);
         return connection;

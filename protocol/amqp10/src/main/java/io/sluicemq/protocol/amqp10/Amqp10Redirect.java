@@ -32,9 +32,10 @@ public final class Amqp10Redirect implements Protocol {
     public Amqp10Redirect(
             Loop home, Authenticator authenticator, Amqp10Options options, Supplier<Optional<LinkUrl>> leader) {
         this.leader = leader;
-        this.handshake = new Amqp10Protocol(new UnavailableBroker(home), authenticator, options, (open, user, transport) -> {
-            throw redirect(open);
-        });
+        this.handshake =
+                new Amqp10Protocol(new UnavailableBroker(home), authenticator, options, (open, user, transport) -> {
+                    throw redirect(open);
+                });
     }
 
     private Amqp10Exception redirect(Open open) {

@@ -351,7 +351,7 @@ final class Amqp10Session implements ProtocolChannel {
                     producer.transfer(transfer, bytes, payload.getReadOffset(), payload.getReadableBytes());
                 case ControlMessageLink control when control.attached() ->
                     control.transfer(transfer, bytes, payload.getReadOffset(), payload.getReadableBytes());
-                case ConsumerLink _, ManagementResponseLink _ -> throw Amqp10Exception.session(
+                case ConsumerLink _,ManagementResponseLink _ -> throw Amqp10Exception.session(
                         AmqpError.NOT_ALLOWED, "transfer received on consumer link '" + link.name() + "'");
                 case ProducerLink producer -> {
                     if (producer.pending()) {

@@ -793,7 +793,8 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
         if (!retained.isEmpty()) {
             long seconds = LinkRetention.seconds(remoteAttach.getSource());
             suspended = new SuspendedLinkState(
-                    List.of(), retained, resuming.epoch(), seconds < 0 ? seconds : Math.max(0, seconds - elapsedSeconds));
+                    List.of(), retained, resuming.epoch(),
+                    seconds < 0 ? seconds : Math.max(0, seconds - elapsedSeconds));
         }
     }
 

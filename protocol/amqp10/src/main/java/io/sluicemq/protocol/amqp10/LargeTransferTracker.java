@@ -31,7 +31,8 @@ final class LargeTransferTracker {
 
     /** Returns whether a message needs a reservation. {@code announcedBytes} is 0 if its size is unknown. */
     boolean isLarge(long arrivedBytes, long announcedBytes) {
-        return Math.max(arrivedBytes, announcedBytes) > LargeMessageReservation.THRESHOLD_BYTES || connection.partialBytes() > MAX_WAITING_BYTES;
+        return Math.max(arrivedBytes, announcedBytes) > LargeMessageReservation.THRESHOLD_BYTES
+                || connection.partialBytes() > MAX_WAITING_BYTES;
     }
 
     /** Creates a reservation. The caller must then call {@link LargeTransferReservation#request}. */

@@ -184,7 +184,8 @@ final class PeerLinkInitiator implements PeerConnection {
     /** @param transportFailure null if the socket reported no error */
     void release(String transportFailure, Runnable done) {
         String fallback = Objects.requireNonNullElse(transportFailure, "the connection was closed");
-        handler.onClosed(Objects.requireNonNullElse(closeReason, fallback), refused, () -> connection.loop().execute(done));
+        handler.onClosed(Objects.requireNonNullElse(closeReason, fallback), refused,
+                () -> connection.loop().execute(done));
         while (!unsent.isEmpty()) {
             unsent.poll().handler().onEnded(null);
         }

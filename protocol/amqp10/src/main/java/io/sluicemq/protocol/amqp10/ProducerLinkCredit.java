@@ -30,7 +30,8 @@ final class ProducerLinkCredit extends ProducerWindow {
     private long resolvingBytes;
 
     ProducerLinkCredit(ProducerLink link, int initialDeliveryCount) {
-        super(link.connection(), link.connection().options().windowBytes(), link.connection().options().windowMessages());
+        super(link.connection(), link.connection().options().windowBytes(),
+                link.connection().options().windowMessages());
         this.link = link;
         this.producer = new LinkProducer();
         this.deliveryCount = initialDeliveryCount;

@@ -35,7 +35,8 @@ class RefusalByDetachTest {
         peer.send(Amqp10TestFrames.frame(
                 0,
                 Amqp10TestPeer.transfer(0, id).setDeliveryTag(new byte[] {7}).setSettled(settled),
-                Amqp10TestFrames.join(Amqp10TestFrames.encode(new Properties().setTo(to)), Amqp10TestPeer.message("a"))));
+                Amqp10TestFrames.join(Amqp10TestFrames.encode(new Properties().setTo(to)),
+                        Amqp10TestPeer.message("a"))));
     }
 
     private ErrorCondition detachError() {

@@ -178,7 +178,8 @@ class UnsettledDeliveryLifetimeTest {
         peer.dropConnection();
         if (resumed) {
             Amqp10TestPeer.connected(lab, 0)
-                    .send(receiver("timed", true).setUnsettled(Collections.singletonMap(new Binary(new byte[8]), null)));
+                    .send(receiver("timed", true)
+                            .setUnsettled(Collections.singletonMap(new Binary(new byte[8]), null)));
         }
         assertMessages(0, 1);
         pass(ACK_MILLIS);
@@ -193,7 +194,8 @@ class UnsettledDeliveryLifetimeTest {
         pass(IDLE_MILLIS - 1);
         peer.send(Amqp10TestFrames.frame(
                 0,
-                Amqp10TestPeer.transfer(1, controller.takeId()).setState(new TransactionalState().setTxnId(transaction)),
+                Amqp10TestPeer.transfer(1, controller.takeId())
+                        .setState(new TransactionalState().setTxnId(transaction)),
                 Amqp10TestPeer.message("b")));
         pass(IDLE_MILLIS - 1);
         assertMessages(0, 1);

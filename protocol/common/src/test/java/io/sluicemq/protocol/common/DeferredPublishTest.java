@@ -29,7 +29,8 @@ class DeferredPublishTest {
 
     private void send(PublishDestination to, int number, boolean transacted) {
         Message message = new Message(
-                client, to.exchange(), to.keyOf(null), List.of(), new byte[0], new byte[number], true, 4, Message.NO_TTL, null);
+                client, to.exchange(), to.keyOf(null), List.of(), new byte[0], new byte[number], true, 4,
+                Message.NO_TTL, null);
         client.run(() -> {
             Completion completion = new Completion(client.loop) {
                 @Override

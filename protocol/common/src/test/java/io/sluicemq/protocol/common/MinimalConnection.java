@@ -63,9 +63,11 @@ final class MinimalConnection extends ProtocolConnection implements MessageForma
 
     static MinimalConnection connect(int loopIndex, AddressSettings addresses) {
         ManualLoopGroup loops = new ManualLoopGroup(2);
-        Broker broker = new BrokerEngine(new BrokerConfig(List.of("/"), 64 << 20).withAddressSettings(addresses), List.of(loops.get(0), loops.get(1)));
+        Broker broker = new BrokerEngine(new BrokerConfig(List.of("/"), 64 << 20).withAddressSettings(addresses),
+                List.of(loops.get(0), loops.get(1)));
         ProtocolSettings settings = new ProtocolSettings(
-                "1", Set.of("/"), 1, 4096, Duration.ZERO, Duration.ofSeconds(10), MAX_MESSAGE_BYTES, 1, 1, true, _ -> null);
+                "1", Set.of("/"), 1, 4096, Duration.ZERO, Duration.ofSeconds(10), MAX_MESSAGE_BYTES, 1, 1, true,
+                _ -> null);
         ProtocolContext context = new ProtocolContext(broker, new SecretAuthenticator(), settings);
         ManualLoop loop = loops.get(loopIndex);
         MinimalConnection client = loop.call(() -> new MinimalConnection(new FakeTransportConnection(loop), context));

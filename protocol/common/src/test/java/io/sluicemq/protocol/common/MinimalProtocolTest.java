@@ -55,7 +55,8 @@ class MinimalProtocolTest {
     @Test
     void shouldOmitOnlyOversizedClientProperties() {
         client.report().setClientProperties(Map.of(
-                "product", "p", "capabilities", Map.of("basic.nack", true), "big", Collections.nCopies(3000, Map.of())));
+                "product", "p", "capabilities", Map.of("basic.nack", true), "big",
+                Collections.nCopies(3000, Map.of())));
         assertThat(client.details().properties()).containsOnlyKeys("product", "capabilities");
     }
 

@@ -246,7 +246,8 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
         String user = in.nullableString();
         String password = in.nullableString();
         CoreSessionOptions options = new CoreSessionOptions(
-                channel, version, in.int32(), in.bool(), in.bool(), in.bool(), in.int32(), in.bool(), in.nullableString());
+                channel, version, in.int32(), in.bool(), in.bool(), in.bool(), in.int32(), in.bool(),
+                in.nullableString());
         if (channel <= LOGIN_CHANNEL || sessions.containsKey(channel)) {
             throw new MalformedPacketException("channel " + channel + " is in use");
         }

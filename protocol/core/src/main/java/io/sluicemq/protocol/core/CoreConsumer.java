@@ -130,14 +130,16 @@ final class CoreConsumer extends CreditedConsumer {
     /** Removes a delivery and, if {@code cumulative}, all earlier ones. An unknown ID removes nothing. */
     void take(long messageId, boolean cumulative, Consumer<Delivery> action) {
         if (unacked.contains(messageId)) {
-            unacked.removeRange(cumulative ? Long.MIN_VALUE : messageId, messageId, (_, delivery, _) -> action.accept(delivery));
+            unacked.removeRange(cumulative ? Long.MIN_VALUE : messageId, messageId,
+                    (_, delivery, _) -> action.accept(delivery));
         }
     }
 
     /** Returns all unacknowledged deliveries to the queue. */
     void requeue(Outcome oldest, Outcome others) {
         int afterOldest = unacked.size() - 1;
-        unacked.removeUpTo(Long.MAX_VALUE, (_, delivery, _) -> delivery.settle(unacked.size() == afterOldest ? oldest : others));
+        unacked.removeUpTo(Long.MAX_VALUE,
+                (_, delivery, _) -> delivery.settle(unacked.size() == afterOldest ? oldest : others));
     }
 
     // ---- closing by the broker

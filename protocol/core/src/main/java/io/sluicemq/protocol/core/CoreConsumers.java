@@ -85,7 +85,8 @@ final class CoreConsumers {
     void acknowledge(long id, long messageId, boolean cumulative, long call) {
         CoreConsumer consumer = consumers.get(id);
         if (consumer == null) {
-            CoreError closed = new CoreError(CoreError.ROLLED_BACK, "the consumer of an acknowledged message is closed");
+            CoreError closed =
+                    new CoreError(CoreError.ROLLED_BACK, "the consumer of an acknowledged message is closed");
             if (call != CoreSession.NO_RESPONSE) {
                 session.fail(call, closed);
             } else if (session.transaction.includesAcks()) {

@@ -22,7 +22,7 @@ record CoreError(int code, String text) {
         int code = switch (error) {
             case BrokerError.NotFound _ -> QUEUE_DOES_NOT_EXIST;
             case BrokerError.Inequivalent _ -> QUEUE_EXISTS;
-            case BrokerError.AccessRefused _, BrokerError.LoginRefused _ -> SECURITY;
+            case BrokerError.AccessRefused _,BrokerError.LoginRefused _ -> SECURITY;
             case BrokerError.IdentityInUse _ -> DUPLICATE_METADATA;
             case BrokerError.InvalidArgument e when e.argument().equals(DuplicateId.HEADER) -> DUPLICATE_ID_REJECTED;
             case BrokerError.AddressFull _ -> ADDRESS_FULL;

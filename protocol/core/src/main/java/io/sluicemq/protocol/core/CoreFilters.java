@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Translates between Core filters and the JMS selectors from which the clients derive them. */
 final class CoreFilters {
-    private static final Pattern TOKEN = Pattern.compile("(__(?:AMQ|HQ)_CID<>)?('[^']*+')|\\p{javaJavaIdentifierPart}++");
+    private static final Pattern TOKEN =
+            Pattern.compile("(__(?:AMQ|HQ)_CID<>)?('[^']*+')|\\p{javaJavaIdentifierPart}++");
 
     /** The Core identifiers, without their dialect's tag. */
     private static final Map<String, String> IDENTIFIERS = Map.of(
@@ -19,7 +20,8 @@ final class CoreFilters {
             "UserID", "JMSMessageID",
             "GroupID", "JMSXGroupID");
 
-    private static final Map<String, String> LITERALS = Map.of("'DURABLE'", "'PERSISTENT'", "'NON_DURABLE'", "'NON_PERSISTENT'");
+    private static final Map<String, String> LITERALS =
+            Map.of("'DURABLE'", "'PERSISTENT'", "'NON_DURABLE'", "'NON_PERSISTENT'");
 
     private CoreFilters() {}
 

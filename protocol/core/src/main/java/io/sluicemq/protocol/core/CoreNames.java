@@ -65,7 +65,8 @@ final class CoreNames {
     }
 
     /** Returns null for an address without a prefix. The client then also receives addresses without prefixes. */
-    @Nullable JmsDestination parseAddress(String address) {
+    @Nullable
+    JmsDestination parseAddress(String address) {
         JmsDestination destination = CoreDialect.HORNETQ.parse(address);
         usesPrefixes = destination != null;
         return destination;
@@ -98,7 +99,9 @@ final class CoreNames {
             boolean local = queue.exclusive() && id.find() && queueName(id.group()).equals(queue.name());
             known = new JmsDestination(local ? id.group() : queue.name(), false, queue.exclusive());
         }
-        return usesPrefixes || (jms && dialect == CoreDialect.HORNETQ) ? CoreDialect.HORNETQ.prefixed(known) : known.name();
+        return usesPrefixes || (jms && dialect == CoreDialect.HORNETQ)
+                ? CoreDialect.HORNETQ.prefixed(known)
+                : known.name();
     }
 
     // ---- queues
@@ -119,14 +122,16 @@ final class CoreNames {
     }
 
     /** Returns the queue or subscription with a Core name, which may be fully qualified, or null. */
-    @Nullable QueueSpec findQueue(String coreName) {
+    @Nullable
+    QueueSpec findQueue(String coreName) {
         String name = withoutPrefix(coreName);
         QueueSpec queue = addresses.queueSpec(queueName(name));
         if (queue != null) {
             return queue;
         }
         String simple = queuePart(name);
-        for (String candidate : List.of(queueName(simple), TEMPORARY_SUBSCRIPTION + simple, subscription(simple).queueName())) {
+        for (String candidate : List.of(queueName(simple), TEMPORARY_SUBSCRIPTION + simple,
+                subscription(simple).queueName())) {
             if (addresses.queueSpec(candidate) instanceof QueueSpec found
                     && (simple.equals(coreName) || belongsTo(found, addressPart(name)))) {
                 return found;
@@ -176,7 +181,8 @@ final class CoreNames {
     }
 
     List<QueueSpec> anycastQueues(String address) {
-        return subscribers(address).stream().filter(queue -> queue.arguments().containsKey(CoreQueueRequest.ANYCAST)).toList();
+        return subscribers(address).stream().filter(queue -> queue.arguments().containsKey(CoreQueueRequest.ANYCAST))
+                .toList();
     }
 
     /** Adds {@link CoreHeader#REPLY_NAME} where it is needed. */
@@ -201,7 +207,8 @@ final class CoreNames {
      * @param prefixed the result of {@link #parseAddress}
      * @param turn selects among several anycast queues
      */
-    @Nullable PublishDestination route(String address, @Nullable JmsDestination prefixed, byte routingType, long turn) {
+    @Nullable
+    PublishDestination route(String address, @Nullable JmsDestination prefixed, byte routingType, long turn) {
         String name = prefixed == null ? address : prefixed.name();
         boolean multicast = prefixed == null ? routingType == CoreHeader.MULTICAST : prefixed.topic();
         boolean anycast = prefixed == null ? routingType == CoreHeader.ANYCAST : !prefixed.topic();
@@ -227,7 +234,8 @@ final class CoreNames {
         AddressOperations.TopicRoute topic = addresses.topic(topicName(name));
         return prefixed != null && prefixed.temporary() && topic.routingKey() != null
                 ? null
-                : new PublishDestination(topic.exchange(), topic.routingKey(), PublishDestination.UnroutableOutcome.ACCEPTED);
+                : new PublishDestination(topic.exchange(), topic.routingKey(),
+                        PublishDestination.UnroutableOutcome.ACCEPTED);
     }
 
     /** Creates a missing queue or reports why there is none. A deleted temporary queue is not created again. */

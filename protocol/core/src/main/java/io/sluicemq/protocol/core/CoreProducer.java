@@ -54,7 +54,8 @@ final class CoreProducer extends ParkingProducer {
     }
 
     /** Returns the destination of the next message, or null if it needs {@link CoreNames#resolve}. */
-    @Nullable PublishDestination route(byte type) {
+    @Nullable
+    PublishDestination route(byte type) {
         routingType = type;
         return connection.names().route(address, prefixed, type, sentMessages);
     }
@@ -79,7 +80,8 @@ final class CoreProducer extends ParkingProducer {
     /** Logs the failure of a send for which the client asked no response. */
     void onUnreportedFailure(CoreError error) {
         rejected |= error.code() == CoreError.ADDRESS_FULL;
-        connection.log().log(LogEvent.SESSION_ERROR, "Dropped an asynchronous send of {}: {}", description(), error.text());
+        connection.log().log(LogEvent.SESSION_ERROR, "Dropped an asynchronous send of {}: {}", description(),
+                error.text());
     }
 
     // ---- credit
@@ -104,7 +106,8 @@ final class CoreProducer extends ParkingProducer {
     /** Pays in full, because a client with too little credit waits without asking again. */
     void grant() {
         if (owedBytes > 0 && isOpen()) {
-            session.packet(rejected ? PacketType.FAIL_CREDITS : PacketType.CREDITS).int32(owedBytes).simpleString(address).end();
+            session.packet(rejected ? PacketType.FAIL_CREDITS : PacketType.CREDITS).int32(owedBytes)
+                    .simpleString(address).end();
             session.sends.onCreditGranted(address, rejected);
             owedBytes = 0;
             rejected = false;

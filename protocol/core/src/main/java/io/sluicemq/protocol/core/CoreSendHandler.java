@@ -142,7 +142,8 @@ final class CoreSendHandler implements BodyAssembler.Listener {
         connection.inbound().addPartialBytes(large.header().bytes().length);
         largeBody.begin(BodyAssembler.UNKNOWN_LENGTH);
         if (connection.inbound().partialBytes() > connection.inbound().maxPartialBytes()) {
-            onFailed("partially received messages exceed the limit of " + connection.inbound().maxPartialBytes() + " bytes");
+            onFailed("partially received messages exceed the limit of " + connection.inbound().maxPartialBytes()
+                    + " bytes");
         }
     }
 

@@ -105,7 +105,8 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
             case PacketType.CONSUMER_CREDITS -> consumers.onCredit(in.int64(), in.int32());
             case PacketType.FORCE_DELIVERY -> consumers.forceDelivery(in.int64(), in.int64());
             case PacketType.ACKNOWLEDGE -> consumers.acknowledge(in.int64(), in.int64(), true, readCall(in));
-            case PacketType.INDIVIDUAL_ACKNOWLEDGE -> consumers.acknowledge(in.int64(), in.int64(), false, readCall(in));
+            case PacketType.INDIVIDUAL_ACKNOWLEDGE ->
+                consumers.acknowledge(in.int64(), in.int64(), false, readCall(in));
             case PacketType.EXPIRED -> consumers.onExpired(in.int64(), in.int64());
             case PacketType.START -> consumers.start();
             case PacketType.STOP -> consumers.stop(begin(UNCORRELATED));
@@ -115,7 +116,8 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
             case PacketType.BINDING_QUERY -> topology.queryAddress(in.name());
             case PacketType.CREATE_ADDRESS -> topology.createAddress(in);
             case PacketType.CREATE_QUEUE, PacketType.CREATE_QUEUE_V2, PacketType.CREATE_SHARED_QUEUE,
-                    PacketType.CREATE_SHARED_QUEUE_V2 -> topology.createQueue(new CoreQueueRequest(type, in));
+                    PacketType.CREATE_SHARED_QUEUE_V2 ->
+                topology.createQueue(new CoreQueueRequest(type, in));
             case PacketType.DELETE_QUEUE -> topology.deleteQueue(in.name());
             case PacketType.ADD_METADATA -> addMetadata(in);
             case PacketType.ADD_UNIQUE_METADATA -> claimClientId(in.string(), PacketReader.checkName(in.string()));
@@ -131,7 +133,8 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
                 confirmations.exclude();
                 recovering = type != PacketType.START;
             }
-            case PacketType.CREATE_QUEUE, PacketType.CREATE_QUEUE_V2, PacketType.CREATE_CONSUMER, PacketType.XA_FAILED -> {
+            case PacketType.CREATE_QUEUE, PacketType.CREATE_QUEUE_V2, PacketType.CREATE_CONSUMER,
+                    PacketType.XA_FAILED -> {
                 // Their handlers exclude them.
             }
             default -> recovering = false;

@@ -85,7 +85,8 @@ final class CoreTopology {
         if (isCreatedOnUse(name) && names.findQueue(name) == null) {
             JmsDestination queue = new JmsDestination(CoreNames.withoutPrefix(name), false, false);
             new JmsSourceResolver(broker, names.resolver).open(
-                    new JmsSourceResolver.Request(queue, null, false, null, null), session.request(call, _ -> find.run()));
+                    new JmsSourceResolver.Request(queue, null, false, null, null),
+                    session.request(call, _ -> find.run()));
         } else {
             find.run();
         }
@@ -113,15 +114,18 @@ final class CoreTopology {
             filter = CoreFilters.fromSelector(selector, dialect);
         }
         boolean artemis = dialect == CoreDialect.ARTEMIS;
-        PacketWriter out = session.packet(artemis ? PacketType.QUEUE_QUERY_RESPONSE_V3 : PacketType.QUEUE_QUERY_RESPONSE)
-                .bool(queue != null)
-                .bool(queue != null && queue.durable())
-                .bool(queue != null && queue.exclusive())
-                .int32(consumers)
-                .int64(messages)
-                .nullableSimpleString(filter == null ? null : filter.toString())
-                .nullableSimpleString(topic == null ? CoreNames.addressPart(name) : names.addressOf(new JmsDestination(topic, true, false)))
-                .nullableSimpleString(name);
+        PacketWriter out =
+                session.packet(artemis ? PacketType.QUEUE_QUERY_RESPONSE_V3 : PacketType.QUEUE_QUERY_RESPONSE)
+                        .bool(queue != null)
+                        .bool(queue != null && queue.durable())
+                        .bool(queue != null && queue.exclusive())
+                        .int32(consumers)
+                        .int64(messages)
+                        .nullableSimpleString(filter == null ? null : filter.toString())
+                        .nullableSimpleString(topic == null
+                                ? CoreNames.addressPart(name)
+                                : names.addressOf(new JmsDestination(topic, true, false)))
+                        .nullableSimpleString(name);
         if (artemis) {
             boolean anycast = topic == null || topic.equals(name) || arguments.containsKey(CoreQueueRequest.ANYCAST);
             out.bool(autoCreates).bool(arguments.containsKey(QueueSpec.AUTO_CREATED)).bool(false);
@@ -142,7 +146,8 @@ final class CoreTopology {
             queues.add(CoreNames.queuePart(address));
         }
         if (prefixed == null || prefixed.topic()) {
-            names.subscribers(name).forEach(queue -> queues.add(queue.name().replace(CoreNames.TEMPORARY_SUBSCRIPTION, "")));
+            names.subscribers(name)
+                    .forEach(queue -> queues.add(queue.name().replace(CoreNames.TEMPORARY_SUBSCRIPTION, "")));
         }
         boolean exists = !queues.isEmpty()
                 || (prefixed != null && prefixed.topic() && !prefixed.temporary())
@@ -151,7 +156,8 @@ final class CoreTopology {
                 || names.resolver.exchangeExists(name);
         boolean routingTypes = session.options.version() >= ROUTING_TYPES_VERSION;
         byte artemisType = routingTypes ? PacketType.BINDING_QUERY_RESPONSE_V5 : PacketType.BINDING_QUERY_RESPONSE_V4;
-        PacketWriter out = session.packet(dialect == CoreDialect.ARTEMIS ? artemisType : PacketType.BINDING_QUERY_RESPONSE);
+        PacketWriter out =
+                session.packet(dialect == CoreDialect.ARTEMIS ? artemisType : PacketType.BINDING_QUERY_RESPONSE);
         out.bool(exists).int32(queues.size());
         queues.forEach(out::simpleString);
         if (dialect == CoreDialect.ARTEMIS) {
@@ -199,7 +205,8 @@ final class CoreTopology {
         boolean shared = request.shared || name.startsWith(CoreNames.NON_DURABLE);
         String topic = names.topicName(address);
         Map<String, @Nullable Object> arguments = argumentsOf(request, new SubscriptionInfo(
-                standalone ? null : topic, null, selector == null ? null : selector.text(), null, shared && !standalone));
+                standalone ? null : topic, null, selector == null ? null : selector.text(), null,
+                shared && !standalone));
         if (anycast && !standalone) {
             arguments.put(CoreQueueRequest.ANYCAST, true);
         }
@@ -207,10 +214,12 @@ final class CoreTopology {
         Function<String, QueueSpec> named =
                 queue -> new QueueSpec(queue, durable, request.temporary, shared && !durable, arguments);
         AddressOperations.TopicRoute route = broker.addresses().topic(topic);
-        Consumer<String> subscribe = queue ->
-                broker.addresses().openSubscription(named.apply(queue), route.exchange(), route.bindingKey(), respond(call));
-        if (name.isEmpty() || address.isEmpty() || !PublishDestination.fits(name) || !PublishDestination.fits(address)) {
-            session.fail(call, new CoreError(CoreError.ILLEGAL_STATE, "a name must have 1 to " + PublishDestination.MAX_KEY_BYTES + " bytes"));
+        Consumer<String> subscribe = queue -> broker.addresses().openSubscription(named.apply(queue), route.exchange(),
+                route.bindingKey(), respond(call));
+        if (name.isEmpty() || address.isEmpty() || !PublishDestination.fits(name)
+                || !PublishDestination.fits(address)) {
+            session.fail(call, new CoreError(CoreError.ILLEGAL_STATE,
+                    "a name must have 1 to " + PublishDestination.MAX_KEY_BYTES + " bytes"));
         } else if (name.startsWith(QueueSpec.GENERATED_NAME_PREFIX)) {
             session.fail(call, new CoreError(CoreError.ILLEGAL_STATE, "queue name '" + name + "' is reserved"));
         } else if (standalone) {
@@ -231,7 +240,8 @@ final class CoreTopology {
         if (request.autoCreated && !request.temporary) {
             arguments.put(QueueSpec.AUTO_CREATED, true);
         }
-        String derived = info.selector() instanceof String selector ? CoreFilters.fromSelector(selector, dialect) : null;
+        String derived =
+                info.selector() instanceof String selector ? CoreFilters.fromSelector(selector, dialect) : null;
         if (!Objects.equals(derived, request.filter)) {
             arguments.put(CoreQueueRequest.FILTER, request.filter);
         }

@@ -34,7 +34,8 @@ final class CoreXaHandler {
     }
 
     /** Returns the branch that the session's work belongs to, or null. */
-    @Nullable XaId current() {
+    @Nullable
+    XaId current() {
         return branches == null || interrupted != null ? interrupted : branches.current();
     }
 
@@ -45,7 +46,8 @@ final class CoreXaHandler {
             case PacketType.XA_START -> start(readId(in), XaSession.StartMode.NEW);
             case PacketType.XA_JOIN -> start(readId(in), XaSession.StartMode.JOIN);
             case PacketType.XA_RESUME -> start(readId(in), XaSession.StartMode.RESUME);
-            case PacketType.XA_END -> branches().end(readId(in), in.bool() ? XaSession.EndMode.FAIL : XaSession.EndMode.SUCCESS, response());
+            case PacketType.XA_END ->
+                branches().end(readId(in), in.bool() ? XaSession.EndMode.FAIL : XaSession.EndMode.SUCCESS, response());
             case PacketType.XA_SUSPEND -> suspend();
             case PacketType.XA_PREPARE -> branches().prepare(readId(in), response());
             case PacketType.XA_COMMIT -> branches().commit(readId(in), in.bool(), response());
@@ -57,7 +59,8 @@ final class CoreXaHandler {
                 timeoutSeconds = Math.max(0, in.int32());
                 session.packet(PacketType.XA_SET_TIMEOUT_RESPONSE).bool(true).end();
             }
-            case PacketType.XA_GET_TIMEOUT -> session.packet(PacketType.XA_GET_TIMEOUT_RESPONSE).int32(timeoutSeconds).end();
+            case PacketType.XA_GET_TIMEOUT ->
+                session.packet(PacketType.XA_GET_TIMEOUT_RESPONSE).int32(timeoutSeconds).end();
             default -> session.fail(CoreSession.UNCORRELATED, CoreError.unsupported("Core packet type " + type));
         }
     }
@@ -71,7 +74,8 @@ final class CoreXaHandler {
     private Consumer<XaResult> response() {
         session.commands.beginRequest();
         return result -> {
-            session.packet(PacketType.XA_RESPONSE).bool(!result.isOk()).int32(result.code().value()).nullableString(result.description()).end();
+            session.packet(PacketType.XA_RESPONSE).bool(!result.isOk()).int32(result.code().value())
+                    .nullableString(result.description()).end();
             session.commands.endRequest();
         };
     }

@@ -42,7 +42,8 @@ final class ConsumerOpener {
 
     void open(CommandSteps steps) {
         try {
-            selector = command.selector().isBlank() ? null : connection.settings().selectors().apply(command.selector());
+            selector =
+                    command.selector().isBlank() ? null : connection.settings().selectors().apply(command.selector());
         } catch (IllegalArgumentException e) {
             steps.fail(OpenWireError.invalidSelector(String.valueOf(e.getMessage())));
             return;
@@ -91,8 +92,8 @@ final class ConsumerOpener {
         AddressOperations.TopicRoute route = session.addresses().topic(DestinationSyntax.toBindingKey(topic));
         session.describeQueue(
                 queue,
-                steps.then(spec ->
-                        session.declareBoundQueue(spec, route.exchange(), route.bindingKey(), steps.then(_ -> {}))));
+                steps.then(spec -> session.declareBoundQueue(spec, route.exchange(), route.bindingKey(),
+                        steps.then(_ -> {}))));
     }
 
     private void subscribe(

@@ -150,13 +150,15 @@ final class ConsumerSource extends CreditedConsumer {
         ByteBuf buffer = connection.out();
         int start = buffer.writerIndex();
         OpenWireWriter out = new OpenWireWriter(buffer).int32(0).command(OpenWireType.MESSAGE_DISPATCH);
-        header.writeHead(out.raw(consumer.encodedId()).raw(target).bool(true), target, id, expiration(delivery, header));
+        header.writeHead(out.raw(consumer.encodedId()).raw(target).bool(true), target, id,
+                expiration(delivery, header));
         int length = header.hasContent() ? body.length() : 0;
         if (header.hasContent()) {
             out.int32(length);
         }
         if (length < FramedBody.MIN_BYTES) {
-            header.writeTail(out.raw(body.bytes(), body.from(), body.from() + length), redeliveries).int32(redeliveries);
+            header.writeTail(out.raw(body.bytes(), body.from(), body.from() + length), redeliveries)
+                    .int32(redeliveries);
             buffer.setInt(start, buffer.writerIndex() - start - Integer.BYTES);
         } else {
             byte[] tail = header.writeTail(new OpenWireWriter(), redeliveries).int32(redeliveries).toBytes();

@@ -109,7 +109,7 @@ final class DestinationAdvisories {
 
     private static boolean isTemporary(String name) {
         return (name.startsWith(OpenWireDestinations.temporaryPrefix(false))
-                        || name.startsWith(OpenWireDestinations.temporaryPrefix(true)))
+                || name.startsWith(OpenWireDestinations.temporaryPrefix(true)))
                 && OpenWireHeader.isReadable(name);
     }
 
@@ -132,7 +132,8 @@ final class DestinationAdvisories {
         /** A deleted name reveals the other names of its connection, so only clients that know it are told. */
         @Override
         public void onChanged(String name, boolean topic, boolean exists) {
-            if ((!exists && replyNames.remove(name.hashCode())) || connection.handshake().isGranted(Permission.WRITE, name)) {
+            if ((!exists && replyNames.remove(name.hashCode()))
+                    || connection.handshake().isGranted(Permission.WRITE, name)) {
                 send(new JmsDestination(name, topic, true), exists);
                 if (!connection.output().isWritable()) {
                     chargeBacklog();
@@ -145,7 +146,8 @@ final class DestinationAdvisories {
             if (topics.contains(topic)) {
                 announced = exists ? destination : null;
                 connection.send(OpenWireFrames.advisory(
-                        id, topic, connection.firstDeliveryId(), ++sequence, destinations.toClient(destination), exists));
+                        id, topic, connection.firstDeliveryId(), ++sequence, destinations.toClient(destination),
+                        exists));
             }
         }
     }

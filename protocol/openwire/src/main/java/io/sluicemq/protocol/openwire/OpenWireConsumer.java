@@ -305,7 +305,8 @@ final class OpenWireConsumer {
         });
         connection.dispatcher().transactions().acknowledge(key, deliveries, () -> {
             if (closed) {
-                taken.removeUpTo(Long.MAX_VALUE, (_, sent, _) -> connection.settleLater(sent.delivery, Outcome.REQUEUED));
+                taken.removeUpTo(Long.MAX_VALUE,
+                        (_, sent, _) -> connection.settleLater(sent.delivery, Outcome.REQUEUED));
             } else {
                 unacked.restore(taken);
             }

@@ -178,7 +178,8 @@ final class OpenWireProducer extends ParkingProducer {
                 message.duplicateId(DuplicateId.ofHeader(header.property(DuplicateId.HEADER)));
             }
             if (message.duplicateId() == null && connection.handshake().isFaultTolerant()) {
-                message.duplicateId(DuplicateId.sequence(next == 0 ? globalId : globalId + "/" + next, header.sequence()));
+                message.duplicateId(
+                        DuplicateId.sequence(next == 0 ? globalId : globalId + "/" + next, header.sequence()));
             }
             publishOne(message, transaction, completion);
             next += 1 + otherQueues.size();

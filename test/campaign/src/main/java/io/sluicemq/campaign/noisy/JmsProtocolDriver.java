@@ -63,8 +63,9 @@ final class JmsProtocolDriver implements ProtocolDriver, CompletionListener {
             case AMQP10 -> new JmsConnectionFactory("amqp" + address
                     + "?jms.closeTimeout=5000&amqp.saslMechanisms=PLAIN&jms.receiveLocalOnly=true"
                     + (defaultHost ? "" : "&amqp.vhost=vhost:" + virtualHost) + prefetchOption);
-            case OPENWIRE -> new org.apache.activemq.ActiveMQConnectionFactory("tcp" + address + "?jms.closeTimeout=5000"
-                    + (defaultHost ? "" : "&wireFormat.host=" + virtualHost) + prefetchOption);
+            case OPENWIRE ->
+                new org.apache.activemq.ActiveMQConnectionFactory("tcp" + address + "?jms.closeTimeout=5000"
+                        + (defaultHost ? "" : "&wireFormat.host=" + virtualHost) + prefetchOption);
             case CORE -> new ActiveMQConnectionFactory("tcp" + address + coreWindowOption(prefetch));
             case AMQP091 -> throw new IllegalArgumentException(protocol + " has no JMS driver");
         };

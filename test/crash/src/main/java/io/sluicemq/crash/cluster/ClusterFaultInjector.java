@@ -26,7 +26,8 @@ final class ClusterFaultInjector {
     private String third;
 
     ClusterFaultInjector(
-            ClusterProcesses cluster, HistoryWorkload workload, Random random, Duration electionTimeout, PrintStream out) {
+            ClusterProcesses cluster, HistoryWorkload workload, Random random, Duration electionTimeout,
+            PrintStream out) {
         this.cluster = cluster;
         this.network = cluster.network;
         this.workload = workload;

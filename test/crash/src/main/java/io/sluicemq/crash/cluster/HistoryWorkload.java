@@ -209,7 +209,7 @@ final class HistoryWorkload implements AutoCloseable {
     }
 
     private void drain(HistoryClient client) throws Exception {
-        for (int idle = 0; idle < 3; ) {
+        for (int idle = 0; idle < 3;) {
             idle = consume(client, RETAINED, 500) ? 0 : idle + 1;
         }
     }

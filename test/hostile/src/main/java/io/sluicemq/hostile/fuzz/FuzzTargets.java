@@ -58,7 +58,8 @@ final class FuzzTargets {
                     name + "-login",
                     List.of(Arrays.copyOfRange(login, header.length, login.length)),
                     input -> converse(protocol, header, input)));
-            all.add(new FuzzTarget(name + "-session", protocol.conversations(), input -> converse(protocol, login, input)));
+            all.add(new FuzzTarget(name + "-session", protocol.conversations(),
+                    input -> converse(protocol, login, input)));
             all.add(new FuzzTarget(name + "-message", protocol.messages(), input -> convert(protocol, input)));
         }
         // These need no broker and run much faster.
@@ -74,12 +75,14 @@ final class FuzzTargets {
                 FuzzTargets::select));
         all.add(new FuzzTarget("codec-link-metadata", List.of(linkMetadata()), FuzzTargets::receiveForwarded));
         all.add(new FuzzTarget(
-                "codec-link-interests", texts("=x%2C=a.#%2Cd%2Cn1\n=%2C=%252C%2Ct%2Cn1%2Cn2"), LinkCodecRoundTrip::interests));
+                "codec-link-interests", texts("=x%2C=a.#%2Cd%2Cn1\n=%2C=%252C%2Ct%2Cn1%2Cn2"),
+                LinkCodecRoundTrip::interests));
         all.add(new FuzzTarget("codec-link-demand", texts("n > 1%2Cn1%2Cn2,*,?%2Cn3"), LinkCodecRoundTrip::demand));
         all.add(sasl("codec-sasl-plain", "SaslPlainResponseParser", "\0guest\0guest"));
         all.add(sasl("codec-sasl-amqplain", "AmqplainResponseParser", "\5LOGINS\0\0\0\1a\bPASSWORDS\0\0\0\1b"));
         all.add(sasl("codec-sasl-scram-first", "ScramMessageParser$ClientFirst", "n,,n=a=2Cb,r=nonce"));
-        all.add(sasl("codec-sasl-scram-final", "ScramMessageParser$ClientFinal", "c=biws,r=nonce,p=" + "A".repeat(43) + "="));
+        all.add(sasl("codec-sasl-scram-final", "ScramMessageParser$ClientFinal",
+                "c=biws,r=nonce,p=" + "A".repeat(43) + "="));
         return all;
     }
 
@@ -165,7 +168,8 @@ final class FuzzTargets {
     /** Decodes a message from a linked broker. */
     private static boolean receiveForwarded(byte[] metadata) {
         byte[] sections = Amqp10TestFrames.join(
-                Amqp10TestFrames.encode(new DeliveryAnnotations(Map.of(Symbol.valueOf("x-sluice"), new Binary(metadata)))),
+                Amqp10TestFrames
+                        .encode(new DeliveryAnnotations(Map.of(Symbol.valueOf("x-sluice"), new Binary(metadata)))),
                 Amqp10TestFrames.encode(new Data(new byte[1])));
         try {
             Message message = new StoredMessageCodec(List.of(Amqp091MessageFormat.INSTANCE))

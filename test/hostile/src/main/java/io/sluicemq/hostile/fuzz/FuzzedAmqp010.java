@@ -82,7 +82,8 @@ final class FuzzedAmqp010 implements FuzzedProtocol {
     public byte[] publish(byte[] content) {
         List<byte[]> parts = FuzzedProtocol.split(content);
         StructBuilder transfer =
-                StructType.MESSAGE_TRANSFER.builder().set("destination", "amq.fanout").set("accept-mode", 1).set("acquire-mode", 0);
+                StructType.MESSAGE_TRANSFER.builder().set("destination", "amq.fanout").set("accept-mode", 1)
+                        .set("acquire-mode", 0);
         ByteBuf out = Unpooled.buffer();
         FRAMES.write(out, SegmentFrames.COMMAND, SegmentFrames.FIRST_SEGMENT, transfer.encode());
         FRAMES.write(out, SegmentFrames.HEADER, 0, parts.getFirst());
@@ -92,12 +93,16 @@ final class FuzzedAmqp010 implements FuzzedProtocol {
 
     @Override
     public List<byte[]> messages() {
-        StructBuilder delivery = StructType.DELIVERY_PROPERTIES.builder().set("priority", 4).set("delivery-mode", 2).set("ttl", 60_000)
-                .set("timestamp", 1L << 40).set("expiration", 1L << 42).set("routing-key", "k");
-        StructBuilder properties = StructType.MESSAGE_PROPERTIES.builder().set("message-id", new byte[16]).set("correlation-id", "c")
-                .set("reply-to", StructType.REPLY_TO.builder().set("exchange", "amq.topic").set("routing-key", "r").encode())
+        StructBuilder delivery =
+                StructType.DELIVERY_PROPERTIES.builder().set("priority", 4).set("delivery-mode", 2).set("ttl", 60_000)
+                        .set("timestamp", 1L << 40).set("expiration", 1L << 42).set("routing-key", "k");
+        StructBuilder properties = StructType.MESSAGE_PROPERTIES.builder().set("message-id", new byte[16])
+                .set("correlation-id", "c")
+                .set("reply-to",
+                        StructType.REPLY_TO.builder().set("exchange", "amq.topic").set("routing-key", "r").encode())
                 .set("content-type", "amqp/map").set("content-encoding", "e").set("app-id", "a")
-                .set("application-headers", Map.of("n", 7L, "JMSXGroupID", "g", "x-l", List.of(1, 1.5, Map.of("t", true))));
+                .set("application-headers",
+                        Map.of("n", 7L, "JMSXGroupID", "g", "x-l", List.of(1, 1.5, Map.of("t", true))));
         return List.of(FuzzedProtocol.content(
                 new RawArguments().longString(delivery.encode()).longString(properties.encode()).toBytes(),
                 QpidMapListCodec.encode(Map.of("k", 1))));
@@ -109,15 +114,20 @@ final class FuzzedAmqp010 implements FuzzedProtocol {
         return List.of(
                 RawFrames.join(subscribe(), message, frames(
                         consumer(StructType.MESSAGE_FLUSH), transfers(StructType.MESSAGE_RELEASE),
-                        consumer(StructType.MESSAGE_STOP), StructType.SESSION_COMPLETED.builder().setRanges("commands", 0, 0),
+                        consumer(StructType.MESSAGE_STOP),
+                        StructType.SESSION_COMPLETED.builder().setRanges("commands", 0, 0),
                         StructType.SESSION_FLUSH.builder().set("completed", true), consumer(StructType.MESSAGE_CANCEL),
-                        StructType.SESSION_DETACH.builder().set("name", "s"), StructType.SESSION_ATTACH.builder().set("name", "t"))),
+                        StructType.SESSION_DETACH.builder().set("name", "s"),
+                        StructType.SESSION_ATTACH.builder().set("name", "t"))),
                 RawFrames.join(subscribe(), frames(StructType.TX_SELECT.builder()), message, frames(
-                        StructType.TX_COMMIT.builder(), StructType.EXECUTION_SYNC.builder(), transfers(StructType.MESSAGE_ACCEPT), StructType.TX_ROLLBACK.builder())),
+                        StructType.TX_COMMIT.builder(), StructType.EXECUTION_SYNC.builder(),
+                        transfers(StructType.MESSAGE_ACCEPT), StructType.TX_ROLLBACK.builder())),
                 RawFrames.join(subscribe(1), message, frames(
                         transfers(StructType.MESSAGE_ACQUIRE), transfers(StructType.MESSAGE_REJECT),
-                        StructType.EXCHANGE_DECLARE.builder().set("exchange", "x").set("type", "topic"), StructType.EXCHANGE_QUERY.builder().set("name", "x"),
+                        StructType.EXCHANGE_DECLARE.builder().set("exchange", "x").set("type", "topic"),
+                        StructType.EXCHANGE_QUERY.builder().set("name", "x"),
                         binding(StructType.EXCHANGE_BOUND), binding(StructType.EXCHANGE_UNBIND),
-                        StructType.QUEUE_QUERY.builder().set("queue", QUEUE), StructType.QUEUE_PURGE.builder().set("queue", QUEUE))));
+                        StructType.QUEUE_QUERY.builder().set("queue", QUEUE),
+                        StructType.QUEUE_PURGE.builder().set("queue", QUEUE))));
     }
 }

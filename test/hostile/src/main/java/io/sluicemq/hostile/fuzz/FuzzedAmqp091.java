@@ -65,7 +65,8 @@ record FuzzedAmqp091(String name, int version, String product) implements Fuzzed
                 .table(out -> out.field("n", 7).field("s", "abc").field("t", true).field("JMSXGroupID", "g")
                         .field("JMSXGroupSeq", 1)
                         .field("d", 'D', value -> value.octet(2).longInt(5))
-                        .field("x-death", 'A', array -> array.table(item -> item.octet('F').table(FuzzedAmqp091::death))))
+                        .field("x-death", 'A',
+                                array -> array.table(item -> item.octet('F').table(FuzzedAmqp091::death))))
                 .octet(2)
                 .octet(4)
                 .shortString("urn:uuid:" + new UUID(1, 2))
@@ -106,10 +107,12 @@ record FuzzedAmqp091(String name, int version, String product) implements Fuzzed
                 RawFrames.join(
                         RawFrames.confirmSelect(1, false), RawFrames.qos(1, 0, 2, true), subscribe(), message,
                         publish(messages().getFirst()), RawFrames.ack(1, 1, false), RawFrames.nack(1, 2, true, false),
-                        RawFrames.channelFlow(1, false), RawFrames.recoverAsync(1, false), RawFrames.channelFlow(1, true),
+                        RawFrames.channelFlow(1, false), RawFrames.recoverAsync(1, false),
+                        RawFrames.channelFlow(1, true),
                         RawFrames.cancel(1, "c", false), RawFrames.recover(1, true), RawFrames.heartbeat()),
                 RawFrames.join(
-                        subscribe(), RawFrames.txSelect(1), message, RawFrames.txCommit(1), RawFrames.reject(1, 1, true),
+                        subscribe(), RawFrames.txSelect(1), message, RawFrames.txCommit(1),
+                        RawFrames.reject(1, 1, true),
                         message, RawFrames.txRollback(1), RawFrames.channelOpen(2), RawFrames.channelClose(1, 200, "")),
                 RawFrames.join(
                         RawFrames.exchangeDeclare(1, "x", "topic", out -> out.field("alternate-exchange", "amq.match")),

@@ -61,7 +61,8 @@ final class FuzzedAmqp10 implements FuzzedProtocol {
 
     @Override
     public Protocol create(ProtocolContext context) {
-        return new Amqp10Protocol(context.broker(), context.authenticator(), Amqp10Provider.options(context.settings()));
+        return new Amqp10Protocol(context.broker(), context.authenticator(),
+                Amqp10Provider.options(context.settings()));
     }
 
     @Override

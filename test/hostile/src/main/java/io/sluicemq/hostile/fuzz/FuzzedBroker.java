@@ -112,7 +112,8 @@ final class FuzzedBroker {
 
         @Override
         public SaslExchange begin(String mechanism, Peer peer, Loop loop) {
-            return (_, reply) -> reply.onSuccess(new SaslStep.Success(UserPrincipal.named("guest", UserAccess.ALL), null));
+            return (_, reply) -> reply
+                    .onSuccess(new SaslStep.Success(UserPrincipal.named("guest", UserAccess.ALL), null));
         }
 
         @Override

@@ -39,7 +39,8 @@ record FuzzedCore(String name, CoreDialect dialect) implements FuzzedProtocol {
     }
 
     private PacketWriter session(long channel) {
-        return packet(PacketType.CREATE_SESSION, 1).string("s").int64(channel).int32(dialect == CoreDialect.ARTEMIS ? 136 : 124)
+        return packet(PacketType.CREATE_SESSION, 1).string("s").int64(channel)
+                .int32(dialect == CoreDialect.ARTEMIS ? 136 : 124)
                 .nullableString("guest").nullableString("guest").int32(64).bool(false)
                 .bool(channel == SESSION).bool(channel == SESSION).int32(100).nulls(2);
     }
@@ -47,7 +48,8 @@ record FuzzedCore(String name, CoreDialect dialect) implements FuzzedProtocol {
     @Override
     public byte[] login() {
         return RawFrames.join(dialect.name().getBytes(UTF_8), join(
-                packet(PacketType.PING, 0).int64(60_000), packet(PacketType.SUBSCRIBE_TOPOLOGY_V2, 0).nulls(5), session(SESSION)));
+                packet(PacketType.PING, 0).int64(60_000), packet(PacketType.SUBSCRIBE_TOPOLOGY_V2, 0).nulls(5),
+                session(SESSION)));
     }
 
     @Override
@@ -57,7 +59,8 @@ record FuzzedCore(String name, CoreDialect dialect) implements FuzzedProtocol {
 
     private byte[] subscribe(long channel) {
         return join(
-                packet(PacketType.CREATE_QUEUE_V2, channel).simpleString(ADDRESS).simpleString(name).nullableSimpleString(SELECTOR)
+                packet(PacketType.CREATE_QUEUE_V2, channel).simpleString(ADDRESS).simpleString(name)
+                        .nullableSimpleString(SELECTOR)
                         .bool(false).bool(true).bool(true).nulls(2).int32(-1).nulls(16),
                 packet(PacketType.CREATE_CONSUMER, channel).int64(0).simpleString(name).nulls(2).bool(true),
                 packet(PacketType.CONSUMER_CREDITS, channel).int64(0).int32(1 << 20),
@@ -69,14 +72,17 @@ record FuzzedCore(String name, CoreDialect dialect) implements FuzzedProtocol {
         List<byte[]> parts = FuzzedProtocol.split(content);
         int extra = dialect == CoreDialect.HORNETQ ? Integer.BYTES : 0;
         return join(packet(PacketType.SEND, SESSION).int32(PacketWriter.HEADER_BYTES + extra + parts.getLast().length)
-                .bytes(parts.getLast()).nulls(extra).int64(0).nullableSimpleString(ADDRESS).bytes(parts.getFirst()).bool(true));
+                .bytes(parts.getLast()).nulls(extra).int64(0).nullableSimpleString(ADDRESS).bytes(parts.getFirst())
+                .bool(true));
     }
 
     private byte[] header(int type) {
         String prefix = "_" + dialect.tag() + "_";
-        return new PacketWriter().bool(true).int64(1).int64(2).int8(type).bool(true).int64(1L << 42).int64(1L << 40).int8(4)
+        return new PacketWriter().bool(true).int64(1).int64(2).int8(type).bool(true).int64(1L << 42).int64(1L << 40)
+                .int8(4)
                 .properties(new TreeMap<>(Map.<String, Object>of(
-                        "n", 7L, prefix + "GROUP_ID", "g", prefix + "LARGE_COMPRESSED", false, prefix + "SCHED_DELIVERY", 0L,
+                        "n", 7L, prefix + "GROUP_ID", "g", prefix + "LARGE_COMPRESSED", false,
+                        prefix + "SCHED_DELIVERY", 0L,
                         "JMSCorrelationID", "c", "JMSReplyTo", dialect.prefixed(new JmsDestination("r", true, true)))))
                 .toBytes();
     }
@@ -102,7 +108,8 @@ record FuzzedCore(String name, CoreDialect dialect) implements FuzzedProtocol {
                         packet(PacketType.CLOSE_CONSUMER, SESSION).int64(0),
                         packet(PacketType.DELETE_QUEUE, SESSION).simpleString(name))),
                 RawFrames.join(join(session(TRANSACTED)), subscribe(TRANSACTED), join(
-                        packet(PacketType.SEND_LARGE, TRANSACTED).int64(0).nullableSimpleString(ADDRESS).bytes(header(4)),
+                        packet(PacketType.SEND_LARGE, TRANSACTED).int64(0).nullableSimpleString(ADDRESS)
+                                .bytes(header(4)),
                         packet(PacketType.SEND_CONTINUATION, TRANSACTED).int32(80).nulls(81).int64(80).bool(true),
                         packet(PacketType.COMMIT, TRANSACTED).int64(1),
                         packet(PacketType.STOP, TRANSACTED),

@@ -122,7 +122,8 @@ final class FuzzedOpenWire implements FuzzedProtocol {
     @Override
     public List<byte[]> conversations() {
         byte[] local = new OpenWireWriter().begin(OpenWireType.LOCAL_TRANSACTION_ID).int64(1).bool(false).toBytes();
-        byte[] xa = new OpenWireWriter().begin(OpenWireType.XA_TRANSACTION_ID).int32(1).binary(TEXT).bool(false).toBytes();
+        byte[] xa =
+                new OpenWireWriter().begin(OpenWireType.XA_TRANSACTION_ID).int32(1).binary(TEXT).bool(false).toBytes();
         OpenWireFrames.Frame remove = out -> out.command(OpenWireType.REMOVE_INFO).consumerId("c", ID).int64(-1);
         OpenWireFrames.Frame pull =
                 out -> out.command(OpenWireType.MESSAGE_PULL).consumerId("c", ID).bool(false).int64(-1);

@@ -6,9 +6,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
-import picocli.CommandLine;
 
 /** Runs Jazzer on {@link JazzerEntryPoint}. Jazzer exits the JVM, with code 77 after a finding. */
 @Command(name = "test/run jazzer", mixinStandardHelpOptions = true, showDefaultValues = true,

@@ -135,8 +135,8 @@ class ClusterFailoverTest {
         String temporary = bystander.queueDeclare().getQueue();
         bystander.basicPublish("", temporary, null, "transient".getBytes(StandardCharsets.UTF_8));
         assertThat(drain(bystander, temporary)).containsExactly("transient");
-        outcomes.forEach((name, outcome) ->
-                assertThatThrownBy(outcome::get, name).hasStackTraceContaining("the cluster leader is changing"));
+        outcomes.forEach((name, outcome) -> assertThatThrownBy(outcome::get, name)
+                .hasStackTraceContaining("the cluster leader is changing"));
         assertThat(answered).isEmpty();
 
         for (ForkedClusterNode follower : followers) {

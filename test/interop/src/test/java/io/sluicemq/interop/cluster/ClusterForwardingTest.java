@@ -51,11 +51,13 @@ class ClusterForwardingTest {
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
         certificates = TestCertificates.in(directory).add("alice", "CN=alice", "ca");
-        String identity = "certificate: '%s', key: '%s'".formatted(certificates.certificate("server"), certificates.key("server"));
+        String identity = "certificate: '%s', key: '%s'".formatted(certificates.certificate("server"),
+                certificates.key("server"));
         Path ca = certificates.certificate("ca");
         cluster = new InteropCluster(directory, "a", "b", "c");
         cluster.clusterKeys += "tls: {%s, ca: '%s'},".formatted(identity, ca);
-        cluster.listeners = "secure: {port: 0, tls: {%s, client-ca: '%s', client-auth: required}},".formatted(identity, ca);
+        cluster.listeners =
+                "secure: {port: 0, tls: {%s, client-ca: '%s', client-auth: required}},".formatted(identity, ca);
         cluster.rootKeys = """
                 http: {enabled: true, port: HTTP_PORT}
                 users:
@@ -100,7 +102,8 @@ class ClusterForwardingTest {
 
         publish(cluster.connect(factory, port).createChannel(), "large", body);
 
-        assertThat(askFollower("GET", "/api/connections", "guest", "").body()).contains("alice", "-> 127.0.0.1:" + port);
+        assertThat(askFollower("GET", "/api/connections", "guest", "").body()).contains("alice",
+                "-> 127.0.0.1:" + port);
         assertThat(drain(cluster.connect("c").createChannel(), "large")).containsExactly(body);
     }
 

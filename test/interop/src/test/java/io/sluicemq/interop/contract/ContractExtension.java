@@ -43,8 +43,8 @@ final class ContractExtension implements TestTemplateInvocationContextProvider {
         Method method = context.getRequiredTestMethod();
         Stream<List<Object>> combinations = Stream.of(List.of());
         for (Class<?> type : method.getParameterTypes()) {
-            combinations = combinations.flatMap(prefix ->
-                    valuesOf(type).map(value -> Stream.concat(prefix.stream(), Stream.of(value)).toList()));
+            combinations = combinations.flatMap(
+                    prefix -> valuesOf(type).map(value -> Stream.concat(prefix.stream(), Stream.of(value)).toList()));
         }
         ContractFeature feature = method.getAnnotation(Contract.class).value();
         return combinations.map(Case::new).filter(each -> each.appliesTo(feature)).map(Function.identity());
@@ -98,7 +98,8 @@ final class ContractExtension implements TestTemplateInvocationContextProvider {
                 return arguments.get(parameter.getIndex());
             }
             ContractBroker broker =
-                    store(context).computeIfAbsent(ContractBroker.class, _ -> new ContractBroker(), ContractBroker.class);
+                    store(context).computeIfAbsent(ContractBroker.class, _ -> new ContractBroker(),
+                            ContractBroker.class);
             return new ContractFixture(broker, (ContractClient) arguments.getFirst());
         }
 

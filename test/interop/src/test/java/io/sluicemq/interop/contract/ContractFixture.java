@@ -205,7 +205,8 @@ final class ContractFixture {
         for (String queue : queues) {
             broker.admin().queueDelete(queue);
         }
-        eventually(() -> assertThat(BrokerResourceCounts.of(counters())).as("resources after the test").isEqualTo(before));
+        eventually(
+                () -> assertThat(BrokerResourceCounts.of(counters())).as("resources after the test").isEqualTo(before));
         assertThat(broker.server().failedTasks()).as("failed event loop tasks").isZero();
     }
 }

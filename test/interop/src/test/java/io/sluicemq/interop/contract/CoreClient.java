@@ -21,7 +21,8 @@ public enum CoreClient {
 
     /** Returns a connection factory with properties such as {@code ProducerWindowSize}. */
     public Object factory(int port, Map<String, Object> properties) throws Exception {
-        Object factory = this == ARTEMIS ? new ActiveMQConnectionFactory("tcp://127.0.0.1:" + port) : hornetQFactory(port);
+        Object factory =
+                this == ARTEMIS ? new ActiveMQConnectionFactory("tcp://127.0.0.1:" + port) : hornetQFactory(port);
         for (Map.Entry<String, Object> property : properties.entrySet()) {
             call(factory, "set" + property.getKey(), property.getValue());
         }
@@ -38,7 +39,8 @@ public enum CoreClient {
         Class<?> transport = Isolated.LOADER.loadClass("org.hornetq.api.core.TransportConfiguration");
         Object[] connectors = (Object[]) java.lang.reflect.Array.newInstance(transport, 1);
         connectors[0] = transport.getConstructor(String.class, Map.class).newInstance(
-                "org.hornetq.core.remoting.impl.netty.NettyConnectorFactory", Map.of("host", "127.0.0.1", "port", port));
+                "org.hornetq.core.remoting.impl.netty.NettyConnectorFactory",
+                Map.of("host", "127.0.0.1", "port", port));
         return Isolated.LOADER.loadClass("org.hornetq.jms.client.HornetQJMSConnectionFactory")
                 .getConstructor(boolean.class, connectors.getClass())
                 .newInstance(false, connectors);

@@ -15,7 +15,8 @@ record CoreContractDriver(CoreClient client) implements JmsContractDriver {
 
     /** No Core packet can carry the reason to the ExceptionListener. */
     @Override
-    public void assertDisconnectedAsSlow(ContractConnection connection, ContractSession.Receiver receiver) throws Exception {
+    public void assertDisconnectedAsSlow(ContractConnection connection, ContractSession.Receiver receiver)
+            throws Exception {
         assertThat(((JMSException) connection.awaitError()).getErrorCode()).isEqualTo("DISCONNECT");
     }
 }

@@ -32,7 +32,7 @@ class FilterContractTest {
             throws JMSException {
         QueueBrowser browser = session.jms.createBrowser((Queue) session.resolve(queue), selector);
         List<String> texts = new ArrayList<>();
-        for (Enumeration<?> messages = browser.getEnumeration(); messages.hasMoreElements(); ) {
+        for (Enumeration<?> messages = browser.getEnumeration(); messages.hasMoreElements();) {
             texts.add(((TextMessage) messages.nextElement()).getText());
         }
         browser.close();

@@ -86,9 +86,9 @@ class FullAddressContractTest {
         session.send(fixture.queue(), "rolled back");
 
         assertThatThrownBy(() -> {
-                    session.send(full, numbers(1, SENT));
-                    session.commit();
-                })
+            session.send(full, numbers(1, SENT));
+            session.commit();
+        })
                 .hasStackTraceContaining(full.name());
 
         assertThat(fixture.counters().readyMessages()).isZero();
@@ -119,7 +119,8 @@ class FullAddressContractTest {
     }
 
     /** Asserts that the bystander's messages reach a consumer on a connection that has a blocked producer. */
-    private static void assertIsolated(ContractFixture fixture, ContractConnection connection, ContractSession bystander)
+    private static void assertIsolated(ContractFixture fixture, ContractConnection connection,
+            ContractSession bystander)
             throws Exception {
         ContractDestination full = limited(fixture, Kind.QUEUE, AddressFullPolicy.BLOCK);
         ContractDestination free = fixture.queue();

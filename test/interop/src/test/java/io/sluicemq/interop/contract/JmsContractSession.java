@@ -126,7 +126,7 @@ final class JmsContractSession implements ContractSession {
             }
             last = message;
             Map<String, Object> properties = new HashMap<>();
-            for (Enumeration<?> names = message.getPropertyNames(); names.hasMoreElements(); ) {
+            for (Enumeration<?> names = message.getPropertyNames(); names.hasMoreElements();) {
                 String name = (String) names.nextElement();
                 // The Core clients return the delivery count as a string from getObjectProperty.
                 boolean count = name.equals("JMSXDeliveryCount");

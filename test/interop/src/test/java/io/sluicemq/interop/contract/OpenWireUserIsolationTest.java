@@ -49,10 +49,11 @@ class OpenWireUserIsolationTest {
 
     @Test
     void shouldAnnounceADeletionOnlyToClientsThatKnowTheName() throws Exception {
-        ActiveMQConnectionFactory factory = new ActiveMQConnectionFactory("tcp://127.0.0.1:" + BROKER.server().amqpPort());
+        ActiveMQConnectionFactory factory =
+                new ActiveMQConnectionFactory("tcp://127.0.0.1:" + BROKER.server().amqpPort());
         try (Connection owner = factory.createConnection(ContractBroker.USER, ContractBroker.PASSWORD);
-                ActiveMQConnection other = (ActiveMQConnection)
-                        factory.createConnection(ContractBroker.RESTRICTED_USER, ContractBroker.PASSWORD)) {
+                ActiveMQConnection other = (ActiveMQConnection) factory.createConnection(ContractBroker.RESTRICTED_USER,
+                        ContractBroker.PASSWORD)) {
             other.start();
             Session watching = other.createSession(false, Session.AUTO_ACKNOWLEDGE);
             MessageConsumer advisories = watching.createConsumer(watching.createTopic("ActiveMQ.Advisory.TempQueue"));

@@ -51,12 +51,13 @@ final class RabbitMqContractDriver implements ContractDriver {
     @Override
     public Map<ContractFeature, String> unsupported() {
         return Stream.of(
-                        ContractFeature.JMS_MESSAGES,
-                        ContractFeature.SELECTORS,
-                        ContractFeature.BROWSERS,
-                        ContractFeature.NO_LOCAL,
-                        ContractFeature.TEMPORARY_TOPICS)
-                .collect(Collectors.toMap(feature -> feature, _ -> "This is a JMS feature; the client is not a JMS client."));
+                ContractFeature.JMS_MESSAGES,
+                ContractFeature.SELECTORS,
+                ContractFeature.BROWSERS,
+                ContractFeature.NO_LOCAL,
+                ContractFeature.TEMPORARY_TOPICS)
+                .collect(Collectors.toMap(feature -> feature,
+                        _ -> "This is a JMS feature; the client is not a JMS client."));
     }
 
     @Override

@@ -28,7 +28,7 @@ class SupportTableTest {
     @Test
     void shouldTestEveryFeature() {
         Stream<ContractFeature> tested = ReflectionSupport.streamAllClassesInPackage(
-                        getClass().getPackageName(), _ -> true, name -> name.endsWith("Test"))
+                getClass().getPackageName(), _ -> true, name -> name.endsWith("Test"))
                 .flatMap(type -> Stream.of(type.getDeclaredMethods()))
                 .filter(method -> method.isAnnotationPresent(Contract.class) && !method.isAnnotationPresent(Tag.class))
                 .map(method -> method.getAnnotation(Contract.class).value());

@@ -20,7 +20,8 @@ public enum XaClient {
     XaWorker connect(int port, String user, String password) throws Exception {
         Object connection = switch (this) {
             case ARTEMIS, HORNETQ ->
-                CoreClient.call(CoreClient.valueOf(name()).factory(port, Map.of()), "createXAConnection", user, password);
+                CoreClient.call(CoreClient.valueOf(name()).factory(port, Map.of()), "createXAConnection", user,
+                        password);
             case ACTIVEMQ_6, ACTIVEMQ_5 -> ActiveMqContractDriver.openXa(
                     this == ACTIVEMQ_5, new ContractDriver.Settings(port, user, password, "", false));
             case QPID_0_10 -> {
@@ -32,6 +33,8 @@ public enum XaClient {
             }
         };
         return new XaWorker(
-                connection instanceof XAConnection jakarta ? jakarta : (XAConnection) JavaxJmsAdapter.adapt(connection));
+                connection instanceof XAConnection jakarta
+                        ? jakarta
+                        : (XAConnection) JavaxJmsAdapter.adapt(connection));
     }
 }

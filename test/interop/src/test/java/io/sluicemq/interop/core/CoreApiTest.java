@@ -24,7 +24,8 @@ class CoreApiTest extends CoreTestBase {
         start("");
         Object locator = call(client.factory(server.amqpPort(), Map.of()), "getServerLocator");
         resources.add(() -> call(locator, "close"));
-        Object session = call(call(locator, "createSessionFactory"), "createSession", USER, USER, xa, !xa, !xa, false, 0);
+        Object session =
+                call(call(locator, "createSessionFactory"), "createSession", USER, USER, xa, !xa, !xa, false, 0);
         call(session, "start");
         return session;
     }
@@ -79,7 +80,8 @@ class CoreApiTest extends CoreTestBase {
     @Test
     void shouldNameUnsupportedFeatures() throws Exception {
         ClientSession session = (ClientSession) coreSession(CoreClient.ARTEMIS, false);
-        assertThatThrownBy(() -> session.createQueue(QueueConfiguration.of("q").setNonDestructive(true))).hasMessageContaining("non-destructive");
+        assertThatThrownBy(() -> session.createQueue(QueueConfiguration.of("q").setNonDestructive(true)))
+                .hasMessageContaining("non-destructive");
         assertThatThrownBy(() -> send(session, "activemq.management", "m")).hasMessageContaining("management messages");
     }
 

@@ -36,7 +36,8 @@ class CoreCodecTest {
     }
 
     private static CoreMessage sample() {
-        CoreMessage message = new CoreMessage(1, 64).setAddress("a").setDurable(true).setPriority((byte) 7).setTimestamp(5);
+        CoreMessage message =
+                new CoreMessage(1, 64).setAddress("a").setDurable(true).setPriority((byte) 7).setTimestamp(5);
         message.getBodyBuffer().writeBytes(new byte[] {1, 2, 3});
         for (Object value : List.of(true, (byte) -1, (short) -2, -3, -4L, 5f, 6d, "é", 'c', new byte[] {7})) {
             message.putObjectProperty(value.getClass().getSimpleName(), value);
@@ -55,12 +56,16 @@ class CoreCodecTest {
         IncomingCoreMessage in = IncomingCoreMessage.read(new PacketReader(encode(sample())), CoreDialect.ARTEMIS);
         assertThat(in.body()).containsExactly(1, 2, 3);
         assertThat(in.header().property("Short")).isEqualTo((short) -2);
-        IncomingCoreMessage encodedAgain = new IncomingCoreMessage("a", in.header().withProperty("Long", -4L), in.body());
+        IncomingCoreMessage encodedAgain =
+                new IncomingCoreMessage("a", in.header().withProperty("Long", -4L), in.body());
         ByteBuf out = Unpooled.buffer();
-        int size = OutgoingCoreMessage.of(encodedAgain.toMessage("", "a", null, 0), Delivery.NEVER, CoreDialect.ARTEMIS, 100)
-                .write(new PacketWriter(out), 2, 0, 1, new PacketWriter().nullableSimpleString(in.address()).toBytes(), 1);
+        int size = OutgoingCoreMessage
+                .of(encodedAgain.toMessage("", "a", null, 0), Delivery.NEVER, CoreDialect.ARTEMIS, 100)
+                .write(new PacketWriter(out), 2, 0, 1, new PacketWriter().nullableSimpleString(in.address()).toBytes(),
+                        1);
         CoreMessage received = new CoreMessage();
-        received.receiveBuffer(out.copy(PacketWriter.HEADER_BYTES, size - PacketWriter.HEADER_BYTES - Long.BYTES - Integer.BYTES));
+        received.receiveBuffer(
+                out.copy(PacketWriter.HEADER_BYTES, size - PacketWriter.HEADER_BYTES - Long.BYTES - Integer.BYTES));
         assertThat(received.toMap()).usingRecursiveComparison().isEqualTo(sample().toMap());
     }
 
@@ -69,7 +74,8 @@ class CoreCodecTest {
         byte[] whole = encode(sample());
         for (int length = 0; length < whole.length; length++) {
             PacketReader in = new PacketReader(Arrays.copyOf(whole, length));
-            assertThatThrownBy(() -> IncomingCoreMessage.read(in, CoreDialect.ARTEMIS)).isInstanceOf(MalformedPacketException.class);
+            assertThatThrownBy(() -> IncomingCoreMessage.read(in, CoreDialect.ARTEMIS))
+                    .isInstanceOf(MalformedPacketException.class);
         }
     }
 }

@@ -54,7 +54,8 @@ class CoreJmsTest extends CoreTestBase {
             MessageConsumer consumer = session.createConsumer(queue);
             assertThat(consumer.receiveNoWait()).isNull();
             send(session, queue, "1", large, "2", "3");
-            assertThat(List.of(receive(consumer), receive(consumer), receive(consumer))).containsExactly("1", large, "2");
+            assertThat(List.of(receive(consumer), receive(consumer), receive(consumer))).containsExactly("1", large,
+                    "2");
             // Without a window, nothing is prefetched.
             assertThat(receive(window == 0 ? session.createConsumer(queue) : consumer)).isEqualTo("3");
         }
@@ -103,10 +104,12 @@ class CoreJmsTest extends CoreTestBase {
         for (int round = 0; round < 2; round++) {
             Connection connection = connect(client, Map.of());
             connection.setClientID("a.b");
-            assertThatThrownBy(() -> connect(client, Map.of()).setClientID("a.b")).isInstanceOf(InvalidClientIDException.class);
+            assertThatThrownBy(() -> connect(client, Map.of()).setClientID("a.b"))
+                    .isInstanceOf(InvalidClientIDException.class);
             connection.start();
             Session session = connection.createSession();
-            MessageConsumer consumer = session.createDurableSubscriber(session.createTopic("t"), "s", " JMSDeliveryMode = 'PERSISTENT'", true);
+            MessageConsumer consumer = session.createDurableSubscriber(session.createTopic("t"), "s",
+                    " JMSDeliveryMode = 'PERSISTENT'", true);
             if (round == 0) {
                 Session other = session(client, Map.of());
                 send(other, other.createTopic("t"), "kept");
@@ -147,7 +150,8 @@ class CoreJmsTest extends CoreTestBase {
     @EnumSource
     void shouldReconnectAfterARestart(CoreClient client) throws Exception {
         Session session = session(client, Map.of("ReconnectAttempts", 1000, "RetryInterval", 50L));
-        List<Destination> destinations = List.of(session.createQueue("q"), session.createTopic("t"), session.createTemporaryQueue());
+        List<Destination> destinations =
+                List.of(session.createQueue("q"), session.createTopic("t"), session.createTemporaryQueue());
         List<MessageConsumer> consumers = new ArrayList<>();
         for (Destination destination : destinations) {
             consumers.add(session.createConsumer(destination));
@@ -200,7 +204,8 @@ class CoreJmsTest extends CoreTestBase {
         session.commit();
         assertThat(receive(session.createConsumer(session.createQueue("q")))).isEqualTo("after");
         session.close();
-        assertThatThrownBy(() -> connect(client, Map.of()).setClientID("id")).isInstanceOf(InvalidClientIDException.class);
+        assertThatThrownBy(() -> connect(client, Map.of()).setClientID("id"))
+                .isInstanceOf(InvalidClientIDException.class);
         connection.close();
         connect(client, Map.of()).setClientID("id");
     }

@@ -56,7 +56,8 @@ class ProducerCreditsTest extends CoreTestBase {
     private static Future<?> send(Connection connection, String kind, int messages, boolean transacted) {
         FutureTask<Void> task = new FutureTask<>(() -> {
             Session session = connection.createSession(transacted, Session.AUTO_ACKNOWLEDGE);
-            MessageProducer producer = session.createProducer(kind.equals("queue") ? session.createQueue(NAME) : session.createTopic(NAME));
+            MessageProducer producer = session
+                    .createProducer(kind.equals("queue") ? session.createQueue(NAME) : session.createTopic(NAME));
             for (int i = 0; i < messages; i++) {
                 producer.send(session.createTextMessage(i + TEXT));
                 if (transacted) {
@@ -75,7 +76,8 @@ class ProducerCreditsTest extends CoreTestBase {
             return List.of(session.createConsumer(session.createQueue(NAME)));
         }
         Topic topic = session.createTopic(NAME);
-        return List.of(session.createConsumer(topic), session.createConsumer(topic), session.createSharedDurableConsumer(topic, "durable"));
+        return List.of(session.createConsumer(topic), session.createConsumer(topic),
+                session.createSharedDurableConsumer(topic, "durable"));
     }
 
     private static void receiveInOrder(List<MessageConsumer> consumers, long messages) throws JMSException {
@@ -220,7 +222,8 @@ class ProducerCreditsTest extends CoreTestBase {
     void shouldNotConfirmABlockedSendAfterAReconnect(CoreClient client) throws Exception {
         start("address-settings: [{match: exampleQueue, max-size-bytes: 6000, address-full-policy: BLOCK}]");
         Connection connection =
-                connect(client, Map.of("ReconnectAttempts", 1000, "RetryInterval", 50L, "ConfirmationWindowSize", 1 << 20));
+                connect(client,
+                        Map.of("ReconnectAttempts", 1000, "RetryInterval", 50L, "ConfirmationWindowSize", 1 << 20));
         connection.start();
         Session session = connection.createSession();
         restartAndReconnect(connection);
@@ -250,7 +253,8 @@ class ProducerCreditsTest extends CoreTestBase {
     @ValueSource(ints = {DEFAULT_WINDOW, -1})
     void shouldReceiveChunksThatAreThemselvesLarge(int window) throws Exception {
         start("limits: {message-memory: 64MiB}");
-        Session session = session(CoreClient.ARTEMIS, Map.of("MinLargeMessageSize", 1_100_000, "ProducerWindowSize", window));
+        Session session =
+                session(CoreClient.ARTEMIS, Map.of("MinLargeMessageSize", 1_100_000, "ProducerWindowSize", window));
         session.createProducer(session.createQueue(NAME)).send(session.createTextMessage("x".repeat(1_200_000)));
         assertThat(receive(session.createConsumer(session.createQueue(NAME))).length()).isEqualTo(1_200_000);
     }
@@ -268,7 +272,8 @@ class ProducerCreditsTest extends CoreTestBase {
         failing.close();
         unfinished.setObjectProperty(
                 "JMS_AMQ_InputStream", new SequenceInputStream(new ByteArrayInputStream(new byte[1_200_000]), failing));
-        assertThatThrownBy(() -> first.createProducer(first.createQueue(NAME)).send(unfinished)).isInstanceOf(JMSException.class);
+        assertThatThrownBy(() -> first.createProducer(first.createQueue(NAME)).send(unfinished))
+                .isInstanceOf(JMSException.class);
         String text = "x".repeat(1_300_000);
         assertThatThrownBy(() -> blocked.send(second.createTextMessage(text))).isInstanceOf(JMSException.class);
         Session other = session(CoreClient.ARTEMIS, Map.of());

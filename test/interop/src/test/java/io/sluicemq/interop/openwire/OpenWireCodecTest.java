@@ -47,7 +47,8 @@ import org.junit.jupiter.api.Test;
 class OpenWireCodecTest {
     private static final Map<String, Object> VALUES = Map.of(
             "boolean", true, "byte", (byte) -1, "short", (short) -2, "int", -3, "long", Long.MIN_VALUE,
-            "float", 1.5f, "double", -2.5, "né", "\0é€😀", "big", "€".repeat(30_000), "nested", List.of(Map.of("a", 1)));
+            "float", 1.5f, "double", -2.5, "né", "\0é€😀", "big", "€".repeat(30_000), "nested",
+            List.of(Map.of("a", 1)));
 
     private final OpenWireFormat client = new OpenWireFormat(OpenWireFrames.VERSION);
 
@@ -177,7 +178,8 @@ class OpenWireCodecTest {
         bomb.writeBytes(new byte[(16 << 20) + 1]);
 
         assertThat(((Body.Fields) compressed(map).body()).fields()).isEqualTo(Map.of("c", new CodePoint('x')));
-        assertThat(((Body.Elements) compressed(stream).body()).elements()).isEqualTo(List.of(new Binary(new byte[] {1})));
+        assertThat(((Body.Elements) compressed(stream).body()).elements())
+                .isEqualTo(List.of(new Binary(new byte[] {1})));
         Body.Data data = (Body.Data) compressed(bytes).body();
         assertThat(Arrays.copyOf(data.bytes(), data.length())).containsExactly(0, 7);
         assertThat(compressed(bomb).headers()).containsKey("x-conversion-error");

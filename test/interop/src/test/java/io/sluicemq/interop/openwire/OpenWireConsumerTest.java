@@ -88,7 +88,8 @@ class OpenWireConsumerTest extends OpenWireTestBase {
         String dead = lab.queue();
         Connection connection = connect("jms.redeliveryPolicy.maximumRedeliveries=0");
         Session session = connection.createSession(false, Session.CLIENT_ACKNOWLEDGE);
-        Queue source = session.createQueue(lab.queue(Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead)));
+        Queue source =
+                session.createQueue(lab.queue(Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead)));
         MessageConsumer consumer = session.createConsumer(source);
         Message message = session.createTextMessage("x");
         session.createProducer(source).send(message, DeliveryMode.PERSISTENT, 4, reason.equals("expired") ? 100 : 0);
@@ -111,8 +112,8 @@ class OpenWireConsumerTest extends OpenWireTestBase {
         Queue exclusive = session.createQueue(name + "?consumer.exclusive=true");
         MessageConsumer ordinary = session.createConsumer(queue);
 
-        for (MessageConsumer each :
-                List.of(session.createConsumer(exclusive), session.createConsumer(exclusive), ordinary)) {
+        for (MessageConsumer each : List.of(session.createConsumer(exclusive), session.createConsumer(exclusive),
+                ordinary)) {
             send(session, queue, "1", "2", "3");
             expect(each, "1", "2", "3");
             each.close();

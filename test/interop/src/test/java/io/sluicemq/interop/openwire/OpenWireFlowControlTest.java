@@ -91,7 +91,8 @@ class OpenWireFlowControlTest extends OpenWireTestBase {
         lab.limit(blocking(full));
         lab.sendNumbers(full, 1, LIMIT);
         Connection connection = connect("");
-        Future<?> sent = inBackground(() -> sendAll(connection, free + "," + full, DeliveryMode.PERSISTENT, false, "x"));
+        Future<?> sent =
+                inBackground(() -> sendAll(connection, free + "," + full, DeliveryMode.PERSISTENT, false, "x"));
 
         lab.awaitParked(1);
         assertThat(lab.depth(free)).isZero();

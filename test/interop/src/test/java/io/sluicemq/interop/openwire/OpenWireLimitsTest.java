@@ -55,7 +55,8 @@ class OpenWireLimitsTest extends OpenWireTestBase {
     @Test
     void shouldConsumeOnAConnectionThatAnAlarmBlocks() throws Exception {
         try (BrokerWarningLog log = BrokerWarningLog.listen();
-                SluiceMQ broker = SluiceMQ.builder().port(0).ioThreads(2).limit(LimitConfigKeys.MESSAGE_MEMORY, 8L << 20).start();
+                SluiceMQ broker =
+                        SluiceMQ.builder().port(0).ioThreads(2).limit(LimitConfigKeys.MESSAGE_MEMORY, 8L << 20).start();
                 Connection connection = login(broker, "guest")) {
             Session session = session(connection);
             Queue queue = session.createQueue("q");

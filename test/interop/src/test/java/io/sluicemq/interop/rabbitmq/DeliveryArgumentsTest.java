@@ -70,12 +70,12 @@ class DeliveryArgumentsTest {
     void shouldCloseChannelAtConsumerTimeout(String name) throws Exception {
         declareWithMessage(name, name.equals("queue") || name.equals("get") ? TIMEOUT : Map.of());
         AmqpCloseReason.of(channel, () -> {
-                    if (name.equals("get")) {
-                        channel.basicGet(name, false);
-                    } else {
-                        InteropFixture.consume(channel, name, false, name.equals("consumer") ? TIMEOUT : Map.of());
-                    }
-                })
+            if (name.equals("get")) {
+                channel.basicGet(name, false);
+            } else {
+                InteropFixture.consume(channel, name, false, name.equals("consumer") ? TIMEOUT : Map.of());
+            }
+        })
                 .shouldBe(AmqpCloseReason.channel(
                         406, "PRECONDITION_FAILED - delivery acknowledgement on channel 1 timed out", "0.0"));
         assertOnlyRedelivery(name);

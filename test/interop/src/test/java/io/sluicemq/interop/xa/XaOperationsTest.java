@@ -54,7 +54,8 @@ class XaOperationsTest {
                 assertThat(xa(broker, (commit ? "commit " : "rollback ") + id)).startsWith("0: ");
                 XaQueues.assertReady(broker.amqpPort(), commit ? 0 : 1, commit ? 1 : 0);
                 assertThatThrownBy(() -> worker.resource.commit(xid, false))
-                        .hasFieldOrPropertyWithValue("errorCode", commit ? XAException.XA_HEURCOM : XAException.XA_HEURRB);
+                        .hasFieldOrPropertyWithValue("errorCode",
+                                commit ? XAException.XA_HEURCOM : XAException.XA_HEURRB);
                 if (commit) {
                     worker.resource.forget(xid);
                 } else {

@@ -95,7 +95,8 @@ public final class ClusterSimulation {
 
     void onError(Throwable error) {
         boolean injected = error instanceof EpochEndedException
-                || error instanceof IOException && String.valueOf(error.getMessage()).matches(".*simulated .*failure.*");
+                || error instanceof IOException
+                        && String.valueOf(error.getMessage()).matches(".*simulated .*failure.*");
         if (!injected && violation == null) {
             violation = error;
         }

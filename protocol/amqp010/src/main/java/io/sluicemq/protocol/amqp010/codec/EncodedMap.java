@@ -174,8 +174,8 @@ public final class EncodedMap {
                 yield utf8.length > MAX_STRING_BYTES ? new Binary(utf8) : text;
             }
             case BigDecimal number -> number.toString();
-            case Boolean _, Number _, UnsignedInteger _, UnsignedLong _, Binary _, UUID _, Instant _ -> value;
-            case Timestamp _, LongString _ -> FieldValueConverter.toPortable(value);
+            case Boolean _,Number _,UnsignedInteger _,UnsignedLong _,Binary _,UUID _,Instant _ -> value;
+            case Timestamp _,LongString _ -> FieldValueConverter.toPortable(value);
             case Map<?, ?> map -> representableMap(map, depth + 1);
             case List<?> list -> {
                 List<@Nullable Object> converted = new ArrayList<>(list.size());

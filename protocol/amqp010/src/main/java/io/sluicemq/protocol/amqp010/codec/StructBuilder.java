@@ -114,8 +114,8 @@ public final class StructBuilder {
             out.put((byte) 1).put((byte) 0);
         }
         out.putShort(Short.reverseBytes((short) flags));
-        values.forEach((field, value) ->
-                out.put(bigEndian(value.length, type.encoding(field).prefixBytes())).put(value));
+        values.forEach(
+                (field, value) -> out.put(bigEndian(value.length, type.encoding(field).prefixBytes())).put(value));
         return out.array();
     }
 

@@ -22,7 +22,8 @@ public final class FrameEncoder {
     // ---- connection --------------------------------------------------------------------------------------------
 
     /** Mechanisms and locales are space-separated lists. */
-    public static void connectionStart(ByteBuf out, WireVersion version, Map<String, ?> serverProperties, String mechanisms,
+    public static void connectionStart(ByteBuf out, WireVersion version, Map<String, ?> serverProperties,
+            String mechanisms,
             String locales) {
         int frame = begin(out, 0, MethodId.CONNECTION_START);
         out.writeShort(version.majorMinor);

@@ -105,7 +105,8 @@ public final class HostileFramesFuzz {
                     check(fault.hard(), "a soft fault");
                     faults.add(fault);
                     check(fault.streamLost() || in.readableBytes() < before, "no progress");
-                    FrameEncoder.connectionClose(Unpooled.buffer(), WireVersion.AMQP_0_9_1, fault.code().code(), fault.text(), 0);
+                    FrameEncoder.connectionClose(Unpooled.buffer(), WireVersion.AMQP_0_9_1, fault.code().code(),
+                            fault.text(), 0);
                 }
             }
         }

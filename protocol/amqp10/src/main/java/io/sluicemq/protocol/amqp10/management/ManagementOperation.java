@@ -192,9 +192,9 @@ public final class ManagementOperation {
     private void fail(BrokerError error) {
         int status = switch (error) {
             case BrokerError.AccessRefused _ -> UNAUTHORIZED;
-            case BrokerError.NotAllowed _, BrokerError.LimitReached _ -> 403;
+            case BrokerError.NotAllowed _,BrokerError.LimitReached _ -> 403;
             case BrokerError.NotFound _ -> 404;
-            case BrokerError.Inequivalent _, BrokerError.InvalidArgument _ -> 409;
+            case BrokerError.Inequivalent _,BrokerError.InvalidArgument _ -> 409;
             case BrokerError.Unavailable _ -> 503;
             default -> 400;
         };

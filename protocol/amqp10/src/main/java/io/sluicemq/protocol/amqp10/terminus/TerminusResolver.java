@@ -142,7 +142,8 @@ public final class TerminusResolver {
             // A topic subscriber requests the copy mode, which on a queue would mean browsing.
             Source source =
                     parsed instanceof LinkAddress.Topic ? requested.copy().setDistributionMode(MOVE) : requested;
-            Runnable bound = () -> queue(linkName, source, kind, qualified.queue(), !qualified.multicast(), filters, linked);
+            Runnable bound =
+                    () -> queue(linkName, source, kind, qualified.queue(), !qualified.multicast(), filters, linked);
             destinations.resolver().ensureBound(qualified, bound, callback::onBrokerError);
             return;
         }

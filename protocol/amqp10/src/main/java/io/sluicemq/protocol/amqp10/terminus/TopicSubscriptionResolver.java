@@ -126,7 +126,8 @@ final class TopicSubscriptionResolver {
             QueueSpec queue = new SubscriptionIdentity(scope, name, durable).queue(request.info);
             openNamed(request, queue, durable ? QueueLifetime.SHARED : QueueLifetime.SHARED_VOLATILE, callback);
         } else if (durable) {
-            openNamed(request, new SubscriptionIdentity(container, request.linkName, true).queue(request.info), QueueLifetime.DURABLE,
+            openNamed(request, new SubscriptionIdentity(container, request.linkName, true).queue(request.info),
+                    QueueLifetime.DURABLE,
                     callback);
         } else
             if (request.requested.getExpiryPolicy() == TerminusExpiryPolicy.NEVER

@@ -59,7 +59,8 @@ public final class AddressResolver {
         return true;
     }
 
-    @Nullable QualifiedQueueName qualifiedName(JmsDestination destination) {
+    @Nullable
+    QualifiedQueueName qualifiedName(JmsDestination destination) {
         return destination.temporary() ? null : addresses.qualifiedName(destination.name(), destination.topic());
     }
 
@@ -78,7 +79,8 @@ public final class AddressResolver {
         }
         if (!destination.topic()) {
             session.declareQueue(
-                    new QueueSpec(destination.name(), false, true, false, new HashMap<>(AddressOperations.WITH_PRIORITIES)),
+                    new QueueSpec(destination.name(), false, true, false,
+                            new HashMap<>(AddressOperations.WITH_PRIORITIES)),
                     Callback.of(status -> callback.onSuccess(status.name()), callback::onFailure));
         } else if (exchangeExists(addresses.temporaryTopicName(destination.name()))) {
             // Declaring it again would make this connection an owner.
@@ -120,7 +122,8 @@ public final class AddressResolver {
         if (exchangeOnly || route.routingKey() == null) {
             exchange(new PublishDestination(name, null, UnroutableOutcome.ACCEPTED), callback);
         } else {
-            exchange(new PublishDestination(route.exchange(), route.routingKey(), UnroutableOutcome.ACCEPTED), callback);
+            exchange(new PublishDestination(route.exchange(), route.routingKey(), UnroutableOutcome.ACCEPTED),
+                    callback);
         }
     }
 
@@ -170,7 +173,8 @@ public final class AddressResolver {
         session.findQueue(name, creatingIfMissing(name, create, done, failed));
     }
 
-    private <T> Callback<T> creatingIfMissing(String name, boolean create, Runnable done, Consumer<BrokerError> failed) {
+    private <T> Callback<T> creatingIfMissing(String name, boolean create, Runnable done,
+            Consumer<BrokerError> failed) {
         return Callback.of(found -> done.run(), error -> {
             if (create && autoCreateQueues && error instanceof BrokerError.NotFound) {
                 addresses.autoCreateQueue(name, Callback.then(done, failed));

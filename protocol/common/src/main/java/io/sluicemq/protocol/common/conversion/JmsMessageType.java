@@ -26,10 +26,10 @@ public enum JmsMessageType {
     /** Returns the type that the sender declared, or null. */
     public static @Nullable JmsMessageType declaredBy(PortableMessage message) {
         return message.annotations().get(PortableMessage.JMS_TYPE) instanceof Byte code
-                        && code >= 0
-                        && code < BY_CODE.length
-                ? BY_CODE[code]
-                : null;
+                && code >= 0
+                && code < BY_CODE.length
+                        ? BY_CODE[code]
+                        : null;
     }
 
     /** Returns the type as which a JMS client can read the whole body. */

@@ -62,7 +62,8 @@ public final class QpidBodyConverter {
             case Body.Data data -> new Content(data, bytesType(message, type), false);
             case Body.Empty _ -> new Content(NOT_ENCODED.sections(), bytesType(message, type), false);
             case Body.Fields map -> typed(QpidMapListCodec.encode(map.fields()), QPID_MAP, map.encoded(), type);
-            case Body.Elements list -> typed(QpidJmsBodyCodec.encode(list.elements()), JMS_STREAM, list.encoded(), type);
+            case Body.Elements list ->
+                typed(QpidJmsBodyCodec.encode(list.elements()), JMS_STREAM, list.encoded(), type);
             case Body.Encoded encoded -> new Content(encoded.sections(), type, true);
         };
     }

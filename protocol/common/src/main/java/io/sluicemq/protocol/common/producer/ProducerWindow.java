@@ -116,13 +116,14 @@ public abstract class ProducerWindow {
         int granted = reserved.isRequestPending() ? 0 : reserved.request(wanted, estimateBytes);
         if (granted > 0) {
             change(granted);
-        } else if (isWaiting()
-                && producer().parkedMessages() == 0
-                && hasUncommittedAcknowledgements()
-                && !reserved.isBlockedByAlarm()) {
-            // The commit may free the capacity that the producer waits for. A message outside it is parked.
-            change(1);
-        }
+        } else
+            if (isWaiting()
+                    && producer().parkedMessages() == 0
+                    && hasUncommittedAcknowledgements()
+                    && !reserved.isBlockedByAlarm()) {
+                        // The commit may free the capacity that the producer waits for. A message outside it is parked.
+                        change(1);
+                    }
     }
 
     private void change(int deltaMessages) {

@@ -89,10 +89,10 @@ final class CoreBodyConverter {
     static JmsMessageType typeOf(PortableMessage message) {
         JmsMessageType type = JmsMessageType.of(message);
         return type == JmsMessageType.TEXT
-                        && message.body() instanceof Body.Data data
-                        && !ByteBufUtil.isText(Unpooled.wrappedBuffer(data.bytes(), data.from(), data.length()), UTF_8)
-                ? JmsMessageType.BYTES
-                : type;
+                && message.body() instanceof Body.Data data
+                && !ByteBufUtil.isText(Unpooled.wrappedBuffer(data.bytes(), data.from(), data.length()), UTF_8)
+                        ? JmsMessageType.BYTES
+                        : type;
     }
 
     static Body.Data encode(JmsMessageType type, Body body) {

@@ -37,11 +37,13 @@ final class CoreConverter {
     /** More than a Core header can hold, and less than {@link PacketReader} decodes. */
     private static final int MAX_PROPERTIES = 60_000;
 
-    private static final Pattern UUID_ID = Pattern.compile("(?:ID:)?(\\p{XDigit}{8}(?:-\\p{XDigit}{4}){4}\\p{XDigit}{8})");
+    private static final Pattern UUID_ID =
+            Pattern.compile("(?:ID:)?(\\p{XDigit}{8}(?:-\\p{XDigit}{4}){4}\\p{XDigit}{8})");
 
     /** The properties that describe the Core encoding or connection, and so do not cross protocols. */
     private static final Set<String> INTERNAL =
-            Set.of(CoreHeader.ROUTING_TYPE, CoreHeader.LARGE_SIZE, CoreHeader.COMPRESSED, CoreHeader.REPLY_NAME, "__AMQ_CID");
+            Set.of(CoreHeader.ROUTING_TYPE, CoreHeader.LARGE_SIZE, CoreHeader.COMPRESSED, CoreHeader.REPLY_NAME,
+                    "__AMQ_CID");
 
     private static final Map<Property, String> NAMES = Map.of(
             Property.SUBJECT, "JMSType",
@@ -85,7 +87,8 @@ final class CoreConverter {
         } else if (content.deflated()) {
             properties.put(Property.CONTENT_ENCODING, "deflate");
         }
-        return new PortableMessage(header.priority(), properties, annotations, headers, message.deaths(), content.body());
+        return new PortableMessage(header.priority(), properties, annotations, headers, message.deaths(),
+                content.body());
     }
 
     /** Returns the reply destination under the name that other protocols and linked brokers use. */

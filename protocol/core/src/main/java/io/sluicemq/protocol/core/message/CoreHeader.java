@@ -96,7 +96,8 @@ public final class CoreHeader {
         return typeIndex == 1 ? null : new UUID(buffer.getLong(1), buffer.getLong(1 + Long.BYTES));
     }
 
-    @Nullable String jmsMessageId() {
+    @Nullable
+    String jmsMessageId() {
         return typeIndex == 1 ? null : "ID:" + id();
     }
 
@@ -129,7 +130,8 @@ public final class CoreHeader {
         return Boolean.TRUE.equals(property(COMPRESSED));
     }
 
-    @Nullable String group() {
+    @Nullable
+    String group() {
         // HornetQ's setObjectProperty does not translate the JMS name.
         Object group = property(GROUP_ID);
         return (group == null ? property("JMSXGroupID") : group) instanceof String name ? name : null;

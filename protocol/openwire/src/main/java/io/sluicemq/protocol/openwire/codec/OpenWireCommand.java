@@ -36,7 +36,9 @@ public sealed interface OpenWireCommand {
     enum AckType { DELIVERED, POISON, STANDARD, REDELIVERED, INDIVIDUAL, UNMATCHED, EXPIRED }
 
     /** In wire order. */
-    enum TransactionStep { BEGIN, PREPARE, COMMIT_ONE_PHASE, COMMIT_TWO_PHASE, ROLLBACK, RECOVER, FORGET, END }
+    enum TransactionStep {
+        BEGIN, PREPARE, COMMIT_ONE_PHASE, COMMIT_TWO_PHASE, ROLLBACK, RECOVER, FORGET, END
+    }
 
     record Negotiate(int version, Map<String, @Nullable Object> options) implements OpenWireCommand {}
 

@@ -82,8 +82,8 @@ public final class OpenWireFrames {
     }
 
     public static Frame exceptionResponse(int commandId, String className, String text) {
-        return out ->
-                out.command(OpenWireType.EXCEPTION_RESPONSE).int32(commandId).bool(true).string(className).string(text);
+        return out -> out.command(OpenWireType.EXCEPTION_RESPONSE).int32(commandId).bool(true).string(className)
+                .string(text);
     }
 
     public static Frame connectionError(String className, String text) {
@@ -109,7 +109,8 @@ public final class OpenWireFrames {
 
     /** Dispatches a message that contains a DestinationInfo. {@code source} and {@code sequence} form its ID. */
     public static Frame advisory(
-            byte[] consumerId, JmsDestination topic, long source, long sequence, JmsDestination subject, boolean added) {
+            byte[] consumerId, JmsDestination topic, long source, long sequence, JmsDestination subject,
+            boolean added) {
         Id producer = new Id(0, source);
         return out -> {
             out.command(OpenWireType.MESSAGE_DISPATCH).raw(consumerId).destination(topic);

@@ -172,7 +172,8 @@ public final class OpenWireReader {
         }
     }
 
-    @Nullable TransactionKey transaction() {
+    @Nullable
+    TransactionKey transaction() {
         int type = begin(OpenWireType.LOCAL_TRANSACTION_ID, OpenWireType.XA_TRANSACTION_ID);
         if (type != OpenWireType.LOCAL_TRANSACTION_ID) {
             return type == 0 ? null : new XaKey(XaId.of(int32(), xidPart(), xidPart()));
@@ -191,7 +192,8 @@ public final class OpenWireReader {
     }
 
     /** @param identify whether to compute the fingerprint */
-    @Nullable MessageRef messageRef(boolean identify) {
+    @Nullable
+    MessageRef messageRef(boolean identify) {
         if (!begin(OpenWireType.MESSAGE_ID)) {
             return null;
         }

@@ -174,7 +174,8 @@ public final class OpenWireConverter {
         boolean declaredTopic = source.annotations().get(REPLY_TO_TYPE) instanceof Byte type && type == 1;
         QpidAddressConverter.Route route = QpidAddressConverter.toRoute(address, declaredTopic);
         boolean topic = !route.exchange().isEmpty();
-        String name = !topic || route.exchange().equals(AddressOperations.TOPIC_EXCHANGE) ? route.key() : route.exchange();
+        String name =
+                !topic || route.exchange().equals(AddressOperations.TOPIC_EXCHANGE) ? route.key() : route.exchange();
         boolean temporary = name.startsWith(
                 topic ? TopologyOperations.TEMPORARY_TOPIC_PREFIX : TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX);
         return OpenWireHeader.isReadable(name) ? new JmsDestination(name, topic, temporary) : null;
