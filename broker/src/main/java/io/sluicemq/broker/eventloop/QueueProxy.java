@@ -70,6 +70,12 @@ public record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
         });
     }
 
+    /** Commits or rolls back a prepared XA branch in a queue. Call on the queue's loop, which is {@code home}. */
+    public static void resolvePrepared(LoopContext home, Queue queue, long branch, boolean commit) {
+        queue.prepared().resolve(branch, commit, queue::enqueuePromised);
+        home.memory.holders().onEnqueued(queue);
+    }
+
     /** Creates a client's consumer of this queue, without subscribing it. */
     public QueueConsumer newConsumer(ConsumerSpec spec, ConsumerTarget target, Loop clientLoop, Object client) {
         QueueConsumer consumer = new QueueConsumer(spec, target, clientLoop, client);

@@ -18,6 +18,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
@@ -68,8 +69,12 @@ public final class PreparedMessages {
         encode(branch, hold, queue.journal()::recordXa);
     }
 
-    /** Applies the outcome. For a commit, the sessions must have settled their deliveries first. */
-    public void resolve(long branch, boolean commit) {
+    /**
+     * Applies the outcome. For a commit, the sessions must have settled their deliveries first.
+     *
+     * @param enqueue receives the committed messages of each {@link #hold}, and whether they are reserved
+     */
+    public void resolve(long branch, boolean commit, BiConsumer<List<CommittedMessage>, Boolean> enqueue) {
         List<Hold> holds = byBranch.remove(branch);
         queue.markUsed();
         if (queue.isJournaled()) {
@@ -82,7 +87,7 @@ public final class PreparedMessages {
                 onRequeued.run();
             }
             if (commit) {
-                queue.enqueuePromised(Collections.unmodifiableList(hold.sends), hold.reserved);
+                enqueue.accept(Collections.unmodifiableList(hold.sends), hold.reserved);
             } else {
                 discard(hold);
             }

@@ -30,7 +30,7 @@ import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
-import io.sluicemq.broker.xa.XaResourceManager;
+import io.sluicemq.broker.xa.XaBranchRegistry;
 import io.vavr.collection.HashMap;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -53,7 +53,7 @@ public final class VirtualHost implements RoutingView {
     private final String name;
     private final String nodeId;
     private final ReplyRoutes replyRoutes;
-    private final XaResourceManager xa;
+    private final XaBranchRegistry xa;
     private final SnapshotRef<RoutingTable<QueueProxy>> table = new SnapshotRef<>(RoutingTable.withDefaults());
     private final TopologyWriter topology;
     private final ResourceQuotas usage = new ResourceQuotas();
@@ -101,7 +101,7 @@ public final class VirtualHost implements RoutingView {
         this.nodeId = brokerId + ":" + name;
         this.replyRoutes = new ReplyRoutes(this);
         this.home = home;
-        this.xa = new XaResourceManager(name, home, contexts, queueIds::getAndIncrement);
+        this.xa = new XaBranchRegistry(name, home, contexts, queueIds::getAndIncrement);
         this.config = config;
         this.queueIds = queueIds;
         this.contexts = contexts;
@@ -161,7 +161,7 @@ public final class VirtualHost implements RoutingView {
         return nodeId;
     }
 
-    public XaResourceManager xa() {
+    public XaBranchRegistry xa() {
         return xa;
     }
 

@@ -26,7 +26,7 @@ public final class ServerXaSession implements XaSession {
     /** A participant outlives its branch until the client ends it, so the limit for branches does not bound it. */
     private static final long PARTICIPANT_BYTES = 1024;
 
-    final XaResourceManager manager;
+    final XaBranchRegistry registry;
     final LocalTransaction.Owner owner;
     final LoopContext here;
     private final String user;
@@ -38,10 +38,10 @@ public final class ServerXaSession implements XaSession {
     private XaId current;
     private boolean closed;
 
-    public ServerXaSession(XaResourceManager manager, LocalTransaction.Owner owner, LoopContext here, String user,
+    public ServerXaSession(XaBranchRegistry registry, LocalTransaction.Owner owner, LoopContext here, String user,
             ConnectionMemory memory) {
         this.memory = memory;
-        this.manager = manager;
+        this.registry = registry;
         this.owner = owner;
         this.here = here;
         this.user = user;
@@ -70,7 +70,7 @@ public final class ServerXaSession implements XaSession {
             }
             callback.accept(result);
         });
-        manager.execute(() -> reply.accept(manager.start(xid, user, mode, timeoutMillis, participant)));
+        registry.execute(() -> reply.accept(registry.start(xid, user, mode, timeoutMillis, participant)));
     }
 
     @Override
@@ -145,8 +145,8 @@ public final class ServerXaSession implements XaSession {
 
     @Override
     public void fail(XaId xid, String reason) {
-        manager.execute(() -> {
-            if (manager.find(xid, user) instanceof XaBranch branch) {
+        registry.execute(() -> {
+            if (registry.find(xid, user) instanceof XaBranch branch) {
                 branch.abort(XaResult.Code.XA_RBROLLBACK, reason);
             }
         });
@@ -154,8 +154,8 @@ public final class ServerXaSession implements XaSession {
 
     /** Runs an action on the resource manager's loop if the participant still belongs to a branch. */
     void withBranch(XaParticipant participant, Consumer<XaBranch> action) {
-        manager.execute(() -> {
-            if (manager.find(participant.xid, user) instanceof XaBranch branch && branch.includes(participant)) {
+        registry.execute(() -> {
+            if (registry.find(participant.xid, user) instanceof XaBranch branch && branch.includes(participant)) {
                 action.accept(branch);
             }
         });
@@ -201,10 +201,10 @@ public final class ServerXaSession implements XaSession {
 
     @Override
     public void recover(Consumer<List<XaId>> callback) {
-        manager.execute(() -> {
+        registry.execute(() -> {
             // A transaction manager discards its decision for a branch that is absent, so the absence must be durable.
-            List<XaId> branches = manager.inDoubt(user);
-            manager.home.whenDurable(() -> reply(callback).accept(branches));
+            List<XaId> branches = registry.inDoubt(user);
+            registry.home.whenDurable(() -> reply(callback).accept(branches));
         });
     }
 
@@ -218,8 +218,8 @@ public final class ServerXaSession implements XaSession {
 
     @Override
     public void getTimeout(XaId xid, Consumer<Long> callback) {
-        manager.execute(() -> reply(callback)
-                .accept(manager.find(xid, user) instanceof XaBranch branch ? branch.timeoutMillis() : -1L));
+        registry.execute(() -> reply(callback)
+                .accept(registry.find(xid, user) instanceof XaBranch branch ? branch.timeoutMillis() : -1L));
     }
 
     @Override
@@ -231,7 +231,7 @@ public final class ServerXaSession implements XaSession {
     }
 
     private void request(XaId xid, Consumer<XaResult> callback, BiConsumer<XaBranch, Consumer<XaResult>> action) {
-        manager.execute(() -> manager.request(xid, user, reply(callback), action));
+        registry.execute(() -> registry.request(xid, user, reply(callback), action));
     }
 
     private <T> Consumer<T> reply(Consumer<T> callback) {

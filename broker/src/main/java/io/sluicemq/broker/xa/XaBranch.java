@@ -38,7 +38,7 @@ final class XaBranch {
     final XaId xid;
     final String user;
 
-    private final XaResourceManager manager;
+    private final XaBranchRegistry registry;
     private final LoopContext home;
     private final long number;
     private final long startedMillis;
@@ -60,9 +60,9 @@ final class XaBranch {
     private long timeoutMillis;
     private Loop.Timer timer;
 
-    XaBranch(XaResourceManager manager, long number, XaId xid, String user, long startedMillis) {
-        this.manager = manager;
-        this.home = manager.home;
+    XaBranch(XaBranchRegistry registry, long number, XaId xid, String user, long startedMillis) {
+        this.registry = registry;
+        this.home = registry.home;
         this.number = number;
         this.xid = xid;
         this.user = user;
@@ -89,7 +89,7 @@ final class XaBranch {
             return invalid(resume ? "resume" : "join");
         }
         if (!includes(participant) && !charge(PARTICIPANT_BYTES, false)) {
-            return new XaResult(Code.XAER_RMERR, manager.memoryLimitText());
+            return new XaResult(Code.XAER_RMERR, registry.memoryLimitText());
         }
         // Some transaction managers resume with the flag for joining.
         if (resume || (suspended > 0 && participants.getOrDefault(participant, 1) == 0)) {
@@ -130,7 +130,7 @@ final class XaBranch {
         if (failure == null && (suspended > 0 || participants.get(participant) > 0)) {
             if (participants.size() == 1) {
                 // A client that reconnects may replay the whole branch under the same XID.
-                manager.remove(this);
+                registry.remove(this);
                 waiting.add(this::remove);
             }
             abort(Code.XA_RBROLLBACK, "a session closed before it ended its work");
@@ -201,7 +201,7 @@ final class XaBranch {
             reply.accept(invalid(onePhase ? "commit in one phase" : "prepare"));
         } else {
             busy = true;
-            Completion all = XaResourceManager.completion(home.loop, () -> onHeld(onePhase, reply));
+            Completion all = XaBranchRegistry.completion(home.loop, () -> onHeld(onePhase, reply));
             participants.keySet().forEach(each -> prepare(each, onePhase, all));
             all.seal();
         }
@@ -212,11 +212,11 @@ final class XaBranch {
         participant.loop.execute(() -> participant.prepare(
                 number,
                 onePhase,
-                holdings -> manager.execute(() -> {
+                holdings -> registry.execute(() -> {
                     add(holdings, onePhase);
                     all.succeed(home.loop);
                 }),
-                reason -> manager.execute(() -> {
+                reason -> registry.execute(() -> {
                     abort(Code.XA_RBROLLBACK, reason);
                     all.succeed(home.loop);
                 })));
@@ -228,7 +228,7 @@ final class XaBranch {
         acknowledgements += holdings.acknowledgements();
         long bytes = holdings.messageBytes() + ENTRY_BYTES * (holdings.sends() + holdings.acknowledgements());
         if (!charge(bytes, exemptFromLimit)) {
-            abort(Code.XA_RBROLLBACK, manager.memoryLimitText());
+            abort(Code.XA_RBROLLBACK, registry.memoryLimitText());
         }
     }
 
@@ -307,18 +307,18 @@ final class XaBranch {
             done.run();
         };
         Runnable resolved = commit ? release : () -> onParticipants(XaParticipant::returnDeliveries, release);
-        onParticipants(each -> each.complete(commit), () -> manager.resolveQueues(queues, number, commit, resolved));
+        onParticipants(each -> each.complete(commit), () -> registry.resolveQueues(queues, number, commit, resolved));
     }
 
     /** Runs an action on each participant's loop, and {@code done} once its settlements have reached the queues. */
     private void onParticipants(Consumer<XaParticipant> action, Runnable done) {
         List<Queue> affected = acknowledgements == 0 ? List.of() : List.copyOf(queues);
-        Completion all = XaResourceManager.completion(home.loop, done);
+        Completion all = XaBranchRegistry.completion(home.loop, done);
         for (XaParticipant each : participants.keySet()) {
             all.addPending();
             each.loop.execute(() -> {
                 action.accept(each);
-                manager.onQueues(each.loop, affected, _ -> {}, all::succeedFromAnyThread);
+                registry.onQueues(each.loop, affected, _ -> {}, all::succeedFromAnyThread);
             });
         }
         all.seal();
@@ -344,7 +344,7 @@ final class XaBranch {
     private void remove() {
         cancelTimer();
         charge(-chargedBytes, true);
-        manager.remove(this);
+        registry.remove(this);
     }
 
     private boolean charge(long bytes, boolean exemptFromLimit) {
@@ -376,7 +376,7 @@ final class XaBranch {
 
     /** Returns null before the branch is prepared. */
     XaRecord.Branch toRecord() {
-        return state == null ? null : new XaRecord.Branch(number, state, startedMillis, manager.host, xid, user);
+        return state == null ? null : new XaRecord.Branch(number, state, startedMillis, registry.host, xid, user);
     }
 
     boolean isInDoubt() {
@@ -405,7 +405,7 @@ final class XaBranch {
     }
 
     XaBranchView view() {
-        return new XaBranchView(manager.host, xid, user, label(), ageMillis(), sends, acknowledgements,
+        return new XaBranchView(registry.host, xid, user, label(), ageMillis(), sends, acknowledgements,
                 queues.stream().map(Queue::name).sorted().toList());
     }
 }

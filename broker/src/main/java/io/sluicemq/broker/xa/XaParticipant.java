@@ -108,7 +108,7 @@ final class XaParticipant {
         Consumer<Queue> hold = queue -> queue.prepared().hold(
                 branch, batches.get(queue).messages(), batches.get(queue).reserved(),
                 entries.getOrDefault(queue, List.of()));
-        session.manager.onQueues(loop, batches.keySet(), hold, () -> {
+        session.registry.onQueues(loop, batches.keySet(), hold, () -> {
             result.onHeld();
             held.accept(new Holdings(batches.keySet(), sends, deliveries.size(), result.memoryBytes()));
         });

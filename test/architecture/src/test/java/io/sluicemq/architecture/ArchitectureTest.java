@@ -90,6 +90,9 @@ class ArchitectureTest {
                 broker + "session.PublishHandler", broker + "deadletter.DeadLetterPublisher")
                 .check(ProductionCode.CLASSES);
         // These enqueue only after capacity has been reserved.
+        assertThat(methodsOf(broker + "queue.PreparedMessages")).contains("hold");
+        ArchitectureRules.onlyFrom(broker + "queue.PreparedMessages", "hold", broker + "xa.XaParticipant")
+                .check(ProductionCode.CLASSES);
         ArchitectureRules.onlyFrom(request, "onAdmitted", broker + "admission.AdmissionController")
                 .check(ProductionCode.CLASSES);
     }

@@ -31,7 +31,7 @@ import java.util.function.LongSupplier;
 
 /** The XA branches of one virtual host. Owned by the host's home loop; methods that return a future are thread-safe. */
 @LoopOwned
-public final class XaResourceManager {
+public final class XaBranchRegistry {
 
     private static final int VIEWS_PER_ITERATION = 256;
 
@@ -44,7 +44,7 @@ public final class XaResourceManager {
     private boolean deleted;
 
     /** @param numbers supplies branch numbers that the journal has never contained */
-    public XaResourceManager(String host, LoopContext home, LoopContext[] contexts, LongSupplier numbers) {
+    public XaBranchRegistry(String host, LoopContext home, LoopContext[] contexts, LongSupplier numbers) {
         this.host = host;
         this.home = home;
         this.contexts = contexts;
@@ -147,10 +147,8 @@ public final class XaResourceManager {
     }
 
     void resolveQueues(Collection<Queue> queues, long branch, boolean commit, Runnable done) {
-        Consumer<Queue> resolve = queue -> {
-            queue.prepared().resolve(branch, commit);
-            contexts[queue.loop().index()].memory.holders().onEnqueued(queue);
-        };
+        Consumer<Queue> resolve =
+                queue -> QueueProxy.resolvePrepared(contexts[queue.loop().index()], queue, branch, commit);
         onQueues(home.loop, queues, resolve, done);
     }
 
