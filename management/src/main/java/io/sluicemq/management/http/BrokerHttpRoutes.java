@@ -65,6 +65,7 @@ final class BrokerHttpRoutes {
                 .put("product_version", server.version())
                 .put("management_version", server.version())
                 .put("cluster_name", server.nodeName())
+                .put("clustered", server.cluster().isPresent())
                 .put("node", server.nodeName())
                 .put("started", server.startedMillis())
                 .put("uptime", System.currentTimeMillis() - server.startedMillis());

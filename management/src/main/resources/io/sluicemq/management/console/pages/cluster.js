@@ -12,7 +12,11 @@ const stateChip = ({state}) => chip(SEVERITIES[state] ?? 'bad', state.replace('-
 export const cluster = {
     title: () => 'Cluster',
 
-    load: (context, signal) => api.get('/api/cluster', signal).catch(error => error.status === 404 ? {} : Promise.reject(error)),
+    async load(context, signal) {
+        // A node without a leader has no overview, but still reports its view of the cluster.
+        const overview = context.overview ?? await api.get('/api/overview', signal).catch(() => null);
+        return overview?.clustered === false ? {} : api.get('/api/cluster', signal);
+    },
 
     view(status) {
         if (!status.members) {

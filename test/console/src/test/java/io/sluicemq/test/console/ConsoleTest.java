@@ -49,7 +49,7 @@ class ConsoleTest {
     private static final List<String> PAGES = List.of(
             "", "flow", "queues", "queues/%2F/orders", "addresses", "exchanges", "exchanges/%2F/stocks", "connections",
             "queues/%2F/reports", "events", "settings", "flow/queue/%2F/orders", "flow/exchange/%2F/stocks",
-            "flow/vhost/%2F/-", "nothing/of/that");
+            "flow/vhost/%2F/-", "cluster", "nothing/of/that");
 
     private static final String ALL =
             "['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice']";
