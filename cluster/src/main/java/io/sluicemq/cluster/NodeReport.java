@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a node tells its peers about itself. Absent text is empty and absent numbers are -1.
+ * The status that a node reports to its peers. Absent text is empty and absent numbers are -1.
  *
  * @param problem why the node is not a working member
  * @param joinable whether the node has no data that a join would destroy

@@ -13,7 +13,7 @@ public record XaBranchView(
         String virtualHost, XaId xid, String user, String state, long ageMillis, long sends, long acknowledgements,
         List<String> queues) {
 
-    /** What an operator can do with a branch. */
+    /** An administrative action on a branch. */
     public enum Action {
         COMMIT,
         ROLLBACK,

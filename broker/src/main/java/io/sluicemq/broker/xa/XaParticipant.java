@@ -23,7 +23,7 @@ import java.util.function.Consumer;
 @LoopOwned
 final class XaParticipant {
 
-    /** What some queues hold for a branch. */
+    /** A branch's prepared entries in a set of queues. */
     record Holdings(Set<Queue> queues, long sends, long acknowledgements, long messageBytes) {}
 
     private static final AdmittedTransaction.Batch NO_SENDS = new AdmittedTransaction.Batch(List.of(), false);

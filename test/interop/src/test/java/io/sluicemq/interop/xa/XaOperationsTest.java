@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
-/** What operators do with a broker that has a prepared branch. */
+/** Administrative operations on a broker with a prepared branch. */
 class XaOperationsTest {
 
     @TempDir
