@@ -131,8 +131,8 @@ public final class NodeConnection implements AutoCloseable {
         return cause instanceof EOFException ? new EOFException("connection closed by the peer") : cause;
     }
 
-    /** Handles requests until the connection ends. */
-    void serve(String node, @Nullable SSLContext tls, PeerHandler handler) throws IOException {
+    /** Authenticates the caller and reads its protocol header, within the timeout. */
+    void accept(String node, @Nullable SSLContext tls) throws IOException {
         if (tls == null) {
             openStreams(socket);
         } else {
@@ -143,12 +143,20 @@ public final class NodeConnection implements AutoCloseable {
         if (in.readInt() != PROTOCOL_HEADER) {
             throw new ProtocolException("unsupported protocol header");
         }
-        String expected = in.readUTF();
+        if (!in.readUTF().equals(node)) {
+            // Closing with unread input would reset the connection before the caller has the response.
+            in.readByte();
+            readPayload();
+            respond(FAILURE, ("the address belongs to node " + node).getBytes(UTF_8));
+            throw new ProtocolException("the caller expects another node");
+        }
+    }
+
+    /** Handles requests until the connection ends. */
+    void serve(PeerHandler handler) throws IOException {
         for (int type; (type = in.read()) >= 0; remainingTicks.set(IDLE_TICKS)) {
             byte[] request = readPayload();
-            if (!expected.equals(node)) {
-                respond(FAILURE, ("the address belongs to node " + node).getBytes(UTF_8));
-            } else if (type >= TYPES.length) {
+            if (type >= TYPES.length) {
                 respond(FAILURE, ("unsupported request type " + type).getBytes(UTF_8));
             } else {
                 handle(handler, TYPES[type], request);
@@ -164,7 +172,7 @@ public final class NodeConnection implements AutoCloseable {
         try {
             response = handler.handle(type, request);
             checkLength(response.length);
-        } catch (IOException | RuntimeException e) {
+        } catch (IOException e) {
             LOG.debug("Request {} failed", type, e);
             outcome = FAILURE;
             response = PeerPayload.describe(e).getBytes(UTF_8);

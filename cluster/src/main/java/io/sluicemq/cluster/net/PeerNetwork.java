@@ -1,6 +1,9 @@
 package io.sluicemq.cluster.net;
 
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -25,6 +28,7 @@ import org.slf4j.LoggerFactory;
 /** One node's listeners and connections. Peers are addressed by name, so no address is stored. Thread-safe. */
 public final class PeerNetwork implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(PeerNetwork.class);
+    /** Counts only connections that have completed the handshake. */
     private static final int MAX_CONNECTIONS_PER_PORT = 256;
 
     private final String node;
@@ -37,6 +41,8 @@ public final class PeerNetwork implements AutoCloseable {
     private final ScheduledExecutorService timer = Executors.newScheduledThreadPool(
             2, Thread.ofPlatform().daemon().name("cluster-timer-", 0).factory());
 
+    private final LogRateLimiter connectionLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private final LogRateLimiter requestLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private volatile Map<String, Route> routes = Map.of();
     private volatile @Nullable SSLContext tls;
 
@@ -71,8 +77,8 @@ public final class PeerNetwork implements AutoCloseable {
         });
     }
 
-    /** Binds a port. Each connection gets a thread and a handler. */
-    public void listen(String host, int port, Supplier<PeerHandler> handlers) throws IOException {
+    /** Binds a port and returns its number. Each connection gets a thread and a handler. */
+    public int listen(String host, int port, Supplier<PeerHandler> handlers) throws IOException {
         var listener = new ServerSocket();
         listeners.add(listener);
         try {
@@ -81,19 +87,28 @@ public final class PeerNetwork implements AutoCloseable {
             throw new IOException("cannot listen on cluster port " + host + ":" + port + ": " + e.getMessage(), e);
         }
         acceptors.add(Thread.ofPlatform().daemon().name("cluster-acceptor").start(() -> accept(listener, handlers)));
+        return listener.getLocalPort();
     }
 
     private void accept(ServerSocket listener, Supplier<PeerHandler> handlers) {
+        var pending = new PendingHandshakes();
         var permits = new Semaphore(MAX_CONNECTIONS_PER_PORT);
         try {
             while (!listener.isClosed()) {
-                permits.acquire();
                 try {
-                    NodeConnection connection = register(listener.accept(), "");
-                    Thread.ofPlatform().daemon().name("cluster-peer").start(() -> serve(connection, handlers, permits));
+                    Socket socket = listener.accept();
+                    NodeConnection connection = register(socket, "");
+                    if (pending.add(connection, socket.getInetAddress()) instanceof InetAddress source) {
+                        warn("too many unauthenticated connections, most from " + source.getHostAddress(), null);
+                    }
+                    Thread.ofPlatform()
+                            .daemon()
+                            .name("cluster-peer")
+                            .start(() -> serve(connection, handlers, pending, permits));
                 } catch (IOException e) {
-                    permits.release();
-                    LOG.debug("Accepting a peer connection failed", e);
+                    if (!listener.isClosed()) {
+                        warn("cannot accept a connection: " + e, null);
+                    }
                     // The process may be out of file descriptors.
                     Thread.sleep(NodeConnection.TICK_MILLIS);
                 }
@@ -103,15 +118,41 @@ public final class PeerNetwork implements AutoCloseable {
         }
     }
 
-    private void serve(NodeConnection connection, Supplier<PeerHandler> handlers, Semaphore permits) {
-        try (connection;
-                PeerHandler handler = handlers.get()) {
-            connection.serve(node, tls, handler);
+    private void serve(
+            NodeConnection connection, Supplier<PeerHandler> handlers, PendingHandshakes pending, Semaphore permits) {
+        try (connection) {
+            try {
+                connection.accept(node, tls);
+            } finally {
+                pending.remove(connection);
+            }
+            if (!permits.tryAcquire()) {
+                warn("refusing a connection beyond the limit of " + MAX_CONNECTIONS_PER_PORT, null);
+                return;
+            }
+            try (PeerHandler handler = handlers.get()) {
+                connection.serve((type, payload) -> handle(handler, type, payload));
+            } finally {
+                permits.release();
+            }
         } catch (IOException e) {
             // The calling node reports the failure.
             LOG.debug("Peer connection failed", e);
-        } finally {
-            permits.release();
+        }
+    }
+
+    private byte[] handle(PeerHandler handler, PeerRequest type, byte[] payload) throws IOException {
+        try {
+            return handler.handle(type, payload);
+        } catch (RuntimeException e) {
+            warn("request " + type + " failed unexpectedly", e);
+            throw new IOException(PeerPayload.describe(e), e);
+        }
+    }
+
+    private void warn(String problem, @Nullable Throwable cause) {
+        if ((cause == null ? connectionLog : requestLog).tryAcquire(System.nanoTime()) > 0) {
+            LogEvent.CLUSTER_PORT_FAILED.log(LOG, "Cluster port: {}", problem, cause);
         }
     }
 

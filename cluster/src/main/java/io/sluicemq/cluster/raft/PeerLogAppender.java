@@ -1,5 +1,7 @@
 package io.sluicemq.cluster.raft;
 
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.cluster.net.NodeConnection;
 import io.sluicemq.cluster.net.PeerNetwork;
 import io.sluicemq.cluster.net.PeerPayload;
@@ -32,11 +34,16 @@ import org.slf4j.LoggerFactory;
 final class PeerLogAppender extends LogAppenderBase {
     private static final Logger LOGGER = LoggerFactory.getLogger(PeerLogAppender.class);
     private static final long RETRY_MILLIS = 100;
+    private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final PeerNetwork network;
     private final Runnable onLogUnreadable;
     /** Unlike the signal of the base class, a permit is not lost if it arrives just before the wait. */
     private final Semaphore wakeUps = new Semaphore(0);
+
+    private final LogRateLimiter stallLog = new LogRateLimiter(TimeUnit.MINUTES.toNanos(1));
+    private final LogRateLimiter bugLog = new LogRateLimiter(TimeUnit.MINUTES.toNanos(1));
+    private long lastReplyNanos = System.nanoTime();
 
     PeerLogAppender(
             RaftServer.Division server,
@@ -57,12 +64,25 @@ final class PeerLogAppender extends LogAppenderBase {
             try (NodeConnection connection = network.connect(node, PeerRequest.APPEND_ENTRIES)) {
                 replicate(connection);
             } catch (IOException | RuntimeException e) {
-                LOGGER.debug("Replication to {} failed", node, e);
+                logFailure(node, e);
                 if (e instanceof RaftLogIOException && isRunning()) {
                     onReadFailure();
                 }
                 Thread.sleep(RETRY_MILLIS);
             }
+        }
+    }
+
+    /** An I/O error is expected while a follower restarts or the leader changes, so it is reported if it persists. */
+    private void logFailure(String node, Exception cause) {
+        long now = System.nanoTime();
+        boolean unexpected = cause instanceof RuntimeException;
+        boolean report = isRunning() && (unexpected || now - lastReplyNanos > STALL_NANOS);
+        if (report && (unexpected ? bugLog : stallLog).tryAcquire(now) > 0) {
+            LogEvent.CLUSTER_REPLICATION_FAILED.log(
+                    LOGGER, "Replication to node {} is failing: {}", node, cause.toString(), unexpected ? cause : null);
+        } else {
+            LOGGER.debug("Replication to node {} failed", node, cause);
         }
     }
 
@@ -84,7 +104,9 @@ final class PeerLogAppender extends LogAppenderBase {
                 append(connection);
             } else {
                 wakeUps.tryAcquire(getHeartbeatWaitTimeMs(), TimeUnit.MILLISECONDS);
+                continue;
             }
+            lastReplyNanos = System.nanoTime();
         }
     }
 
