@@ -10,6 +10,7 @@ import io.sluicemq.cluster.raft.RaftEvents;
 import io.sluicemq.cluster.raft.RaftMember;
 import io.sluicemq.cluster.storage.CorruptMemberException;
 import io.sluicemq.cluster.storage.MemberFiles;
+import io.sluicemq.cluster.storage.MemberGenerations;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.cluster.storage.RaftDirectory;
 import io.sluicemq.cluster.storage.StoredMembership;
@@ -128,8 +129,16 @@ final class LocalMember implements RaftEvents, ReplicaListener {
 
     private void run(MemberIdentity member) throws IOException {
         Duration timeout = options.get().electionTimeout();
-        var server = new RaftMember(member, directory(member), openReplica(), network, timeout, this);
+        long start = System.nanoTime();
+        Replica verified = openReplica();
+        long opened = System.nanoTime();
+        var server = new RaftMember(member, directory(member), verified, network, timeout, this);
         server.start();
+        LogEvent.CLUSTER_MEMBER_STARTED.log(
+                LOG,
+                "Verified the journal in {} ms and loaded the consensus log in {} ms",
+                TimeUnit.NANOSECONDS.toMillis(opened - start),
+                TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - opened));
         snapshotSource = null;
         raft = server;
         phase = Phase.RUNNING;
@@ -275,6 +284,9 @@ final class LocalMember implements RaftEvents, ReplicaListener {
             } else if (source != null) {
                 catchUp(source, member);
             } else {
+                for (String node : monitor.peers()) {
+                    server.mergeGenerations(monitor.latest(node).generations());
+                }
                 server.maintain();
                 if (markerAdvanced.getAndSet(false)) {
                     purge(server, member, monitor);
@@ -398,7 +410,8 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                 membership == null || now == Phase.REMOVED ? -1 : membership.index(),
                 membership == null || now == Phase.REMOVED ? List.of() : membership.memberIds(),
                 usableBytes,
-                options.get().version());
+                options.get().version(),
+                server == null ? MemberGenerations.NONE : server.generations());
     }
 
     private Duration joinTimeout() {
@@ -422,8 +435,8 @@ final class LocalMember implements RaftEvents, ReplicaListener {
             return (now == Phase.CORRUPT ? "corrupt and waiting to be rebuilt: " : "failed: ") + cause.getMessage();
         }
         RaftMember server = raft;
-        if (state == NodeState.NO_QUORUM && server != null && server.isUnverifiedCopy()) {
-            return "using a copied data directory, and votes only if all members are reachable";
+        if (state == NodeState.NO_QUORUM && server != null && server.isRestored()) {
+            return "using a restored data directory, and votes only if all members are reachable";
         }
         return switch (now) {
             case UNJOINED -> "not a cluster member; run 'sluicemq cluster init' once, or 'add' or 'replace' it";

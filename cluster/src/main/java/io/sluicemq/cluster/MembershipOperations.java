@@ -19,7 +19,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,7 +26,6 @@ import org.slf4j.LoggerFactory;
 /** Changes the membership and the leader, one operation at a time. A follower forwards operations to the leader. */
 final class MembershipOperations {
     private static final Logger LOG = LoggerFactory.getLogger(MembershipOperations.class);
-    private static final Duration CHECK_INTERVAL = Duration.ofMillis(25);
     private static final long REBUILD_BACK_OFF_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     enum Operation {
@@ -50,6 +48,7 @@ final class MembershipOperations {
     private final PeerNetwork network;
     private final PeerMonitor monitor;
     private final LeadershipController leadership;
+    private final StateChangeSignal changes;
     private final ReentrantLock lock = new ReentrantLock();
     private long nextRebuildNanos = System.nanoTime();
 
@@ -58,13 +57,15 @@ final class MembershipOperations {
             LocalMember local,
             PeerNetwork network,
             PeerMonitor monitor,
-            LeadershipController leadership) {
+            LeadershipController leadership,
+            StateChangeSignal changes) {
         this.self = options.node();
         this.electionWait = options.electionTimeout().multipliedBy(2).plusSeconds(3);
         this.local = local;
         this.network = network;
         this.monitor = monitor;
         this.leadership = leadership;
+        this.changes = changes;
     }
 
     void init() {
@@ -75,7 +76,7 @@ final class MembershipOperations {
             throw new IllegalStateException("cannot create the cluster: " + PeerPayload.describe(e), e);
         }
         LogEvent.CLUSTER_MEMBERSHIP_CHANGED.log(LOG, "Created cluster {}", local.report().clusterId());
-        await(this::knowsLeader, electionWait.multipliedBy(6), "the new cluster has not elected a leader");
+        changes.await(this::knowsLeader, electionWait.multipliedBy(6), "the new cluster has not elected a leader");
         joiners.forEach(node -> execute(Operation.ADD, node));
     }
 
@@ -99,7 +100,7 @@ final class MembershipOperations {
     /** Runs the operation on the leader. The node is empty for a transfer to any follower. */
     void execute(Operation operation, String node) {
         if (local.raft() != null) {
-            await(this::knowsLeader, electionWait, "the cluster has no leader");
+            changes.await(this::knowsLeader, electionWait, "the cluster has no leader");
         }
         String leader = leader();
         try {
@@ -170,7 +171,7 @@ final class MembershipOperations {
         if (operation != Operation.TRANSFER || !node.isEmpty()) {
             checkKnown(node);
         }
-        await(lock::tryLock, electionWait, "another membership change is in progress");
+        acquireLock();
         try {
             RaftMember raft = local.raft();
             if (raft == null || !raft.isReadyLeader()) {
@@ -185,6 +186,17 @@ final class MembershipOperations {
         } finally {
             lock.unlock();
         }
+    }
+
+    private void acquireLock() {
+        try {
+            if (lock.tryLock(electionWait.toMillis(), TimeUnit.MILLISECONDS)) {
+                return;
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        throw new ClusterUnavailableException("another membership change is in progress", null);
     }
 
     private void checkKnown(String node) {
@@ -218,8 +230,8 @@ final class MembershipOperations {
         change(raft, members, Stream.concat(members.stream(), Stream.of(id)).toList());
         LogEvent.CLUSTER_MEMBERSHIP_CHANGED.log(LOG, "Added node {} as member {}", node, id);
         long index = raft.membership().index();
-        await(
-                () -> monitor.query(node).votesAs(id) && monitor.latest(node).membershipIndex() >= index,
+        changes.await(
+                () -> monitor.latest(node).votesAs(id) && monitor.latest(node).membershipIndex() >= index,
                 electionWait.multipliedBy(6),
                 "node " + node + " was added but does not vote yet");
     }
@@ -254,9 +266,12 @@ final class MembershipOperations {
 
     /** Ratis replies at the commit, but the next operation needs the change to be applied. */
     private void change(RaftMember raft, List<String> from, List<String> to) throws IOException {
+        long before = raft.membership().index();
         raft.changeMembers(from, to);
-        long index = raft.commitIndex();
-        await(() -> raft.replica().applied().index() >= index, electionWait, "the change is not applied yet");
+        changes.await(
+                () -> raft.membership().index() > before && !raft.membership().isJoint(),
+                electionWait,
+                "the change is not applied yet");
     }
 
     private void replace(RaftMember raft, String node) throws IOException {
@@ -267,8 +282,12 @@ final class MembershipOperations {
             throw new IllegalStateException("node " + node + " is a working member and has not lost its data");
         }
         String newId = copyTo(node);
-        if (id.isPresent()) {
-            remove(raft, node);
+        try {
+            if (id.isPresent()) {
+                remove(raft, node);
+            }
+        } catch (IllegalStateException e) {
+            throw new IOException("the replacement continues when it is possible: " + e.getMessage(), e);
         }
         admit(raft, node, newId);
     }
@@ -289,7 +308,7 @@ final class MembershipOperations {
             leadership.transfer(raft, id, "an operator requested a transfer to node " + target);
         } catch (IOException e) {
             // The election may still succeed. Ratis also lets the timer of an earlier transfer fail this one.
-            await(() -> target.equals(raft.leader()), electionWait, PeerPayload.describe(e));
+            changes.await(() -> target.equals(raft.leader()), electionWait, PeerPayload.describe(e));
         }
     }
 
@@ -354,20 +373,5 @@ final class MembershipOperations {
         return peer.needsRebuild()
                 && !peer.isForeignTo(leader)
                 && (peer.state() != NodeState.FAILED || leader.memberIdOf(node).isPresent());
-    }
-
-    private static void await(BooleanSupplier condition, Duration timeout, String problem) {
-        long deadline = System.nanoTime() + timeout.toNanos();
-        try {
-            while (!condition.getAsBoolean()) {
-                if (System.nanoTime() - deadline > 0) {
-                    throw new ClusterUnavailableException(problem, null);
-                }
-                Thread.sleep(CHECK_INTERVAL);
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new ClusterUnavailableException(problem, e);
-        }
     }
 }

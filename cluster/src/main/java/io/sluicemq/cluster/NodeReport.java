@@ -2,6 +2,7 @@ package io.sluicemq.cluster;
 
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.cluster.net.PeerPayload;
+import io.sluicemq.cluster.storage.MemberGenerations;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -15,6 +16,7 @@ import java.util.Optional;
  * @param joinable whether the node has no data that a join would destroy
  * @param needsRebuild whether the node is corrupt or its join was interrupted, so the leader should replace it
  * @param memberIds the last membership that the node has applied, which is the entry at {@code membershipIndex}
+ * @param generations the members' generations as far as the node knows them
  */
 record NodeReport(
         NodeState state,
@@ -27,11 +29,14 @@ record NodeReport(
         long membershipIndex,
         List<String> memberIds,
         long usableBytes,
-        String version) {
+        String version,
+        MemberGenerations generations) {
 
     /** Stands in for a missing report; {@code applied} is the last index that the node is known to have applied. */
     static NodeReport unreachable(String problem, long applied) {
-        return new NodeReport(NodeState.UNREACHABLE, problem, "", "", false, false, applied, -1, List.of(), -1, "");
+        return new NodeReport(
+                NodeState.UNREACHABLE, problem, "", "", false, false, applied, -1, List.of(), -1, "",
+                MemberGenerations.NONE);
     }
 
     /** Returns whether the node is the given member and can vote. */
@@ -62,6 +67,9 @@ record NodeReport(
             out.writeUTF(String.join("\n", memberIds));
             out.writeLong(usableBytes);
             out.writeUTF(version);
+            byte[] known = generations.encode();
+            out.writeInt(known.length);
+            out.write(known);
         });
     }
 
@@ -80,7 +88,8 @@ record NodeReport(
                     in.readLong(),
                     in.readUTF().lines().toList(),
                     in.readLong(),
-                    in.readUTF());
+                    in.readUTF(),
+                    MemberGenerations.decode(in.readNBytes(in.readInt())));
         } catch (IllegalArgumentException e) {
             throw new IOException("unknown node state", e);
         }

@@ -27,12 +27,14 @@ final class PeerMonitor implements AutoCloseable {
     private final String self;
     private final PeerNetwork network;
     private final Supplier<NodeReport> local;
+    private final Runnable onReport;
     private final Map<String, Probe> probes = new ConcurrentHashMap<>();
 
-    PeerMonitor(String self, PeerNetwork network, Supplier<NodeReport> local) {
+    PeerMonitor(String self, PeerNetwork network, Supplier<NodeReport> local, Runnable onReport) {
         this.self = self;
         this.network = network;
         this.local = local;
+        this.onReport = onReport;
     }
 
     synchronized void watch(Set<String> nodes) {
@@ -135,6 +137,7 @@ final class PeerMonitor implements AutoCloseable {
             }
             requestedNanos = startNanos;
             report = result;
+            onReport.run();
             return result;
         }
     }

@@ -48,6 +48,7 @@ public final class RatisCluster implements Cluster {
     private final ScheduledExecutorService control = executor("cluster-control-", 1);
 
     private final ScheduledExecutorService maintenance = executor("cluster-maintenance-", 2);
+    private final StateChangeSignal changes = new StateChangeSignal();
     private final AtomicBoolean closed = new AtomicBoolean();
     private volatile ClusterOptions options;
 
@@ -55,10 +56,10 @@ public final class RatisCluster implements Cluster {
         this.options = initial;
         this.listener = listener;
         this.network = new PeerNetwork(initial.node(), initial.electionTimeout().plusSeconds(2));
-        this.local = new LocalMember(() -> options, network, listener, this::wakeUp);
-        this.monitor = new PeerMonitor(initial.node(), network, local::report);
+        this.local = new LocalMember(() -> options, network, listener, this::onRoleChanged);
+        this.monitor = new PeerMonitor(initial.node(), network, local::report, changes::signal);
         this.leadership = new LeadershipController(local, monitor, listener, initial.electionTimeout(), this::wakeUp);
-        this.operations = new MembershipOperations(initial, local, network, monitor, leadership);
+        this.operations = new MembershipOperations(initial, local, network, monitor, leadership, changes);
     }
 
     /**
@@ -97,6 +98,11 @@ public final class RatisCluster implements Cluster {
 
     private void repeat(ScheduledExecutorService executor, Runnable task) {
         executor.scheduleWithFixedDelay(() -> runGuarded(task), 0, TICK_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    private void onRoleChanged() {
+        changes.signal();
+        wakeUp();
     }
 
     private void wakeUp() {

@@ -8,15 +8,18 @@ import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.cluster.ClusterOptions.MutualTls;
 import io.sluicemq.cluster.ClusterOptions.NodeAddress;
 import io.sluicemq.cluster.storage.MemberFiles;
+import io.sluicemq.cluster.storage.MemberGenerations;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.store.replica.Epoch;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -56,6 +59,17 @@ final class LocalNodes implements AutoCloseable {
                 .pollInterval(Duration.ofMillis(20))
                 .atMost(Duration.ofSeconds(60))
                 .until(condition::getAsBoolean);
+    }
+
+    /** Returns the generation of a member that a data directory records. */
+    static long generation(Path data, String memberId) {
+        try {
+            Path file = data.resolve("cluster/generations");
+            byte[] content = Files.exists(file) ? Files.readAllBytes(file) : new byte[Integer.BYTES];
+            return MemberGenerations.decode(Arrays.copyOf(content, content.length - Integer.BYTES)).of(memberId);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     private static int freePort() {

@@ -156,7 +156,7 @@ class RatisClusterIT {
         b.start();
         c.start();
 
-        c.awaitReason("b is using a copied data directory");
+        c.awaitReason("b is using a restored data directory");
         assertThatThrownBy(() -> requestVote(b, b.identity())).isInstanceOf(IOException.class);
 
         // A cluster whose directories were all moved needs no operator.
@@ -171,6 +171,35 @@ class RatisClusterIT {
         }
         a.crash();
         assertThat(nodes.leader().cluster.documents()).containsKey("acknowledged");
+    }
+
+    @Test
+    void shouldNotLetADiskSnapshotOfADirectoryElectAStaleNode() throws IOException {
+        formCluster();
+        Path snapshot = b.backUp();
+        String id = b.identity().memberId();
+        long older = LocalNodes.generation(snapshot, id);
+        b.start();
+        LocalNodes.await("c knows of the restart", () -> LocalNodes.generation(c.data, id) > older);
+        c.crash();
+        nodes.leader().put("acknowledged");
+        a.crash();
+        b.restore(snapshot);
+        // Without this record the copy has no local evidence against it, like a snapshot.
+        Files.delete(b.data.resolve("cluster/origin"));
+        b.start();
+        c.start();
+
+        c.awaitReason("b is using a restored data directory");
+        c.crash();
+        b.crash();
+        b.start();
+        assertThatThrownBy(() -> requestVote(b, b.identity())).isInstanceOf(IOException.class);
+
+        a.start();
+        c.start();
+        b.awaitDocument("acknowledged");
+        LocalNodes.await("b is a full member", () -> b.cluster.stopObjection("a").isEmpty());
     }
 
     @Test

@@ -15,5 +15,7 @@ public enum PeerRequest {
     /** An opaque request for the leader's server. */
     APPLICATION,
     /** Returns the term and index at which the consensus log ends. */
-    LAST_ENTRY
+    LAST_ENTRY,
+    /** Exchanges the generations that two members know. Precedes each vote request on its connection. */
+    GENERATIONS
 }

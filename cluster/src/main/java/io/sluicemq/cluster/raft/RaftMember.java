@@ -3,10 +3,11 @@ package io.sluicemq.cluster.raft;
 import io.sluicemq.cluster.net.PeerNetwork;
 import io.sluicemq.cluster.net.PeerPayload;
 import io.sluicemq.cluster.net.PeerRequest;
-import io.sluicemq.cluster.storage.DirectoryOrigin;
 import io.sluicemq.cluster.storage.HighWaterMark;
+import io.sluicemq.cluster.storage.MemberGenerations;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.cluster.storage.RaftDirectory;
+import io.sluicemq.cluster.storage.RollbackDetector;
 import io.sluicemq.cluster.storage.StoredMembership;
 import io.sluicemq.store.replica.Replica;
 import java.io.Closeable;
@@ -59,7 +60,7 @@ public final class RaftMember implements Closeable {
     private final Replica replica;
     private final RaftEvents events;
     private final PeerNetwork network;
-    private final DirectoryOrigin origin;
+    private final RollbackDetector rollback;
     private final HighWaterMark highWater;
     private final ReplicaStateMachine stateMachine;
     private final RaftTransport transport;
@@ -69,7 +70,6 @@ public final class RaftMember implements Closeable {
     private final Object appendLock = new Object();
     private volatile long lastAppendNanos = System.nanoTime();
     private volatile boolean logUnreadable;
-    private volatile boolean copied;
 
     /** Verifies the directory and creates a server that is not started. */
     public RaftMember(
@@ -87,8 +87,7 @@ public final class RaftMember implements Closeable {
         this.replica = replica;
         this.events = events;
         this.network = network;
-        this.origin = directory.origin();
-        this.copied = origin.detectCopy();
+        this.rollback = directory.openRollbackDetector(identity.memberId());
         this.highWater = directory.openHighWaterMark();
         this.stateMachine = new ReplicaStateMachine(replica, directory, membership, highWater, events);
         this.transport = new RaftTransport(network, this);
@@ -139,6 +138,10 @@ public final class RaftMember implements Closeable {
                         yield server.startLeaderElection(request).toByteArray();
                     }
                     case LAST_ENTRY -> lastEntry(RaftRpcRequestProto.parseFrom(in)).toProto().toByteArray();
+                    case GENERATIONS -> {
+                        mergeGenerations(MemberGenerations.decode(payload));
+                        yield generations().encode();
+                    }
                     case CATCH_UP -> catchUp(InstallSnapshotRequestProto.parseFrom(in));
                     default -> throw new ProtocolException(type + " is not served on the consensus port");
                 };
@@ -155,12 +158,12 @@ public final class RaftMember implements Closeable {
     }
 
     /**
-     * A copied directory may have forgotten entries, so its own log cannot enforce the election restriction (Raft
+     * A restored directory may have forgotten entries, so its own log cannot enforce the election restriction (Raft
      * §5.4.1). The member compares the candidate, which may be itself, with the logs of all other members instead.
      */
     void checkCandidate(RequestVoteRequestProto request) throws IOException {
         for (String member : membership().memberIds()) {
-            if (copied && !member.equals(id.toString())) {
+            if (isRestored() && !member.equals(id.toString())) {
                 var header = request.getServerRequest().toBuilder().setReplyId(ByteString.copyFromUtf8(member)).build();
                 byte[] reply =
                         network.call(MemberIdentity.nodeOf(member), PeerRequest.LAST_ENTRY, header.toByteArray());
@@ -178,16 +181,19 @@ public final class RaftMember implements Closeable {
         return last != null ? last : stateMachine.getLastAppliedTermIndex();
     }
 
-    private synchronized void adoptCopy() throws IOException {
-        if (copied) {
-            origin.adopt();
-            copied = false;
-        }
+    /** See {@link RollbackDetector#isRestored}. */
+    public boolean isRestored() {
+        return rollback.isRestored();
     }
 
-    /** Returns whether the directory is a copy that is not yet known to contain all committed entries. */
-    public boolean isUnverifiedCopy() {
-        return copied;
+    /** See {@link RollbackDetector#generations}. */
+    public MemberGenerations generations() {
+        return rollback.generations();
+    }
+
+    /** See {@link RollbackDetector#merge}. */
+    public void mergeGenerations(MemberGenerations received) throws IOException {
+        rollback.merge(received, membership().memberIds());
     }
 
     private AppendEntriesReplyProto append(AppendEntriesRequestProto request) throws IOException {
@@ -207,7 +213,7 @@ public final class RaftMember implements Closeable {
                 // A leader's entries of its own term follow all that were committed in earlier terms.
                 if (index >= request.getLeaderCommit()
                         && request.getPreviousLog().getTerm() == request.getLeaderTerm()) {
-                    adoptCopy();
+                    rollback.onCaughtUp();
                 }
             }
             return reply;
@@ -303,12 +309,13 @@ public final class RaftMember implements Closeable {
         division.getRaftLog().purge(index);
     }
 
-    /** Syncs the high-water mark, and adopts a copied directory that has won an election. Called periodically. */
+    /** Syncs the high-water mark, and advances the generation. Called periodically. */
     public void maintain() throws IOException {
         highWater.sync();
         if (isReadyLeader()) {
-            adoptCopy();
+            rollback.onCaughtUp();
         }
+        rollback.maintain(replica.applied().index());
     }
 
     /** Returns false once Ratis has shut itself down or cannot read its log. */
@@ -361,7 +368,8 @@ public final class RaftMember implements Closeable {
 
     @Override
     public void close() throws IOException {
-        try (highWater) {
+        try (highWater;
+                rollback) {
             server.close();
         }
     }

@@ -1,7 +1,9 @@
 package io.sluicemq.cluster.raft;
 
+import io.sluicemq.cluster.net.NodeConnection;
 import io.sluicemq.cluster.net.PeerNetwork;
 import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.storage.MemberGenerations;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -27,7 +29,6 @@ import org.apache.ratis.server.ServerFactory;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
-import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 
 /**
  * Sends the messages of Ratis over the peer network. The gRPC transport of Ratis stores addresses in the log, does not
@@ -57,20 +58,26 @@ final class RaftTransport implements ServerFactory, RaftServerRpc {
 
     @Override
     public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
-        member.checkCandidate(request);
-        member.recordVote();
-        return RequestVoteReplyProto.parseFrom(call(PeerRequest.REQUEST_VOTE, request.getServerRequest(), request));
+        String voter = addressee(request.getServerRequest());
+        try (NodeConnection connection = network.connect(voter, PeerRequest.REQUEST_VOTE)) {
+            // The candidate or the voter may learn here that it was rolled back.
+            byte[] known = connection.call(PeerRequest.GENERATIONS, member.generations().encode());
+            member.mergeGenerations(MemberGenerations.decode(known));
+            member.checkCandidate(request);
+            member.recordVote();
+            return RequestVoteReplyProto.parseFrom(connection.call(PeerRequest.REQUEST_VOTE, request.toByteArray()));
+        }
     }
 
     @Override
     public StartLeaderElectionReplyProto startLeaderElection(StartLeaderElectionRequestProto request)
             throws IOException {
         return StartLeaderElectionReplyProto.parseFrom(
-                call(PeerRequest.START_ELECTION, request.getServerRequest(), request));
+                network.call(addressee(request.getServerRequest()), PeerRequest.START_ELECTION, request.toByteArray()));
     }
 
-    private byte[] call(PeerRequest type, RaftRpcRequestProto header, MessageLite request) throws IOException {
-        return network.call(MemberIdentity.nodeOf(header.getReplyId().toStringUtf8()), type, request.toByteArray());
+    private static String addressee(RaftRpcRequestProto header) {
+        return MemberIdentity.nodeOf(header.getReplyId().toStringUtf8());
     }
 
     @Override

@@ -91,6 +91,7 @@ final class ReplicaStateMachine extends BaseStateMachine {
                 throw fail(e);
             }
             membership = changed;
+            events.onRoleChanged();
         }
     }
 

@@ -26,8 +26,13 @@ public record DirectoryOrigin(Path clusterDirectory) {
     }
 
     /** Records the files as the original. */
-    public void adopt() throws IOException {
+    void adopt() throws IOException {
         ChecksummedFile.write(file(), fingerprint());
+    }
+
+    /** Records the files as a copy. */
+    void disown() throws IOException {
+        ChecksummedFile.write(file(), "restored".getBytes(UTF_8));
     }
 
     void delete() throws IOException {

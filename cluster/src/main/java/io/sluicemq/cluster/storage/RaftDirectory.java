@@ -22,12 +22,14 @@ public final class RaftDirectory {
     private final Path current;
     private final Path highWaterFile;
     private final Path membershipFile;
+    private final Path generationsFile;
 
     public RaftDirectory(MemberFiles files, UUID clusterId) {
         this.files = files;
         this.current = files.raft().resolve(clusterId.toString()).resolve("current");
         this.highWaterFile = files.cluster().resolve("high-water");
         this.membershipFile = files.cluster().resolve("membership");
+        this.generationsFile = files.cluster().resolve("generations");
     }
 
     /** Receives the entries of the log. Configuration entries have an empty payload. */
@@ -39,13 +41,14 @@ public final class RaftDirectory {
         return files.raft();
     }
 
-    public DirectoryOrigin origin() {
-        return new DirectoryOrigin(files.cluster());
+    public RollbackDetector openRollbackDetector(String memberId) throws IOException {
+        return new RollbackDetector(generationsFile, new DirectoryOrigin(files.cluster()), memberId);
     }
 
     /** Creates the empty log of a new member. */
     public void format(StoredMembership membership) throws IOException {
-        origin().delete();
+        new DirectoryOrigin(files.cluster()).delete();
+        Files.deleteIfExists(generationsFile);
         MemberFiles.deleteTree(root());
         Files.createDirectories(current);
         Path metadata = Files.writeString(current.resolve("raft-meta"), "term=0\nvotedFor=\n");

@@ -39,6 +39,11 @@ public record StoredMembership(LogEntryProto entry) {
         return entry.getIndex();
     }
 
+    /** Returns whether this is the intermediate entry of a change (Raft §6). */
+    public boolean isJoint() {
+        return entry.getConfigurationEntry().getOldPeersCount() > 0;
+    }
+
     /** Returns the IDs of the members. During a change they include the old and the new ones. */
     public List<String> memberIds() {
         RaftConfigurationProto configuration = entry.getConfigurationEntry();

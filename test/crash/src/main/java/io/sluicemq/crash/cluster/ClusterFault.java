@@ -27,6 +27,8 @@ enum ClusterFault {
     WIPE,
     /** Replaces a data directory with an older copy. */
     RESTORE,
+    /** Like {@link #RESTORE}, but the directory has no local evidence of it, as after a disk snapshot. */
+    ROLL_BACK,
     REMOVE_AND_ADD,
     TRANSFER
 }

@@ -1,5 +1,7 @@
 package io.sluicemq.crash.cluster;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import io.sluicemq.crash.CrashCampaign;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -90,7 +92,7 @@ final class ClusterFaultInjector {
                 }
             }
             case LAG -> lag();
-            case CORRUPT, WIPE, RESTORE -> loseData(fault);
+            case CORRUPT, WIPE, RESTORE, ROLL_BACK -> loseData(fault);
             case REMOVE_AND_ADD -> removeAndAdd(random.nextBoolean() ? leader : follower);
             case TRANSFER -> operate("transfer", follower, () -> field(third, "leader").equals(follower));
         }
@@ -145,10 +147,17 @@ final class ClusterFaultInjector {
     private void loseData(ClusterFault fault) throws IOException, InterruptedException {
         Path data = cluster.data(follower);
         Path copy = data.resolveSibling("older-copy");
-        if (fault == ClusterFault.RESTORE) {
+        boolean restore = fault == ClusterFault.RESTORE || fault == ClusterFault.ROLL_BACK;
+        if (restore) {
             cluster.signal(follower, "STOP");
             CrashCampaign.copy(data, copy);
             cluster.signal(follower, "CONT");
+        }
+        if (fault == ClusterFault.ROLL_BACK) {
+            Files.delete(copy.resolve("cluster/origin"));
+            cluster.await(
+                    "the third node knows a later state",
+                    () -> generation(cluster.data(third), copy) > generation(copy, copy));
         }
         network.isolate(third);
         workload.awaitConfirm(leader, 0);
@@ -158,7 +167,7 @@ final class ClusterFaultInjector {
         } else {
             CrashCampaign.delete(data);
         }
-        if (fault == ClusterFault.RESTORE) {
+        if (restore) {
             Files.move(copy, data);
         }
         network.isolate(leader);
@@ -169,6 +178,16 @@ final class ClusterFaultInjector {
         if (fault == ClusterFault.WIPE) {
             operate("replace", follower, () -> !field(follower, "cluster_id").isEmpty());
         }
+    }
+
+    /** Returns the generation that one data directory records for the member that owns another. */
+    private static long generation(Path data, Path owner) throws IOException {
+        String prefix = Files.readAllLines(owner.resolve("cluster/member"), ISO_8859_1).get(2) + "=";
+        Path file = data.resolve("cluster/generations");
+        return (Files.exists(file) ? Files.readAllLines(file, ISO_8859_1) : List.<String>of()).stream()
+                .filter(line -> line.startsWith(prefix))
+                .mapToLong(line -> Long.parseLong(line.substring(prefix.length())))
+                .sum();
     }
 
     private void corrupt(Path data) throws IOException {

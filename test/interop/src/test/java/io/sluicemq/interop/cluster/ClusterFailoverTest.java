@@ -11,6 +11,8 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.interop.xa.XaQueues;
+import io.sluicemq.management.AdminSocketClient;
+import io.sluicemq.management.http.ApiJson;
 import io.sluicemq.server.SluiceMQ;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -131,6 +133,7 @@ class ClusterFailoverTest {
         operations.forEach((name, operation) -> outcomes.put(name, threads.submit(operation)));
 
         await().atMost(TIMEOUT).until(() -> cluster.admin("a").status().commitWaitMillis() > 200);
+        assertThat(why("a")).endsWith("not yet synced by b, c");
         assertThat(leader.counters()).as("the response of every event loop").isNotNull();
         String temporary = bystander.queueDeclare().getQueue();
         bystander.basicPublish("", temporary, null, "transient".getBytes(StandardCharsets.UTF_8));
@@ -138,6 +141,8 @@ class ClusterFailoverTest {
         outcomes.forEach((name, outcome) -> assertThatThrownBy(outcome::get, name)
                 .hasStackTraceContaining("the cluster leader is changing"));
         assertThat(answered).isEmpty();
+        await().atMost(TIMEOUT)
+                .untilAsserted(() -> assertThat(why("a")).contains("no quorum", "b is unreachable", "c is unreachable"));
 
         for (ForkedClusterNode follower : followers) {
             follower.signal("CONT");
@@ -145,6 +150,12 @@ class ClusterFailoverTest {
         ReconnectingClient.QPID_JMS.connect(cluster).send("resumed", 0);
         assertThat(drain(cluster.connect("a").createChannel(), "q")).startsWith("confirmed");
         assertThat(leader.failedTasks()).isZero();
+    }
+
+    private String why(String node) throws Exception {
+        return AdminSocketClient.request(cluster.data(node), ApiJson.object().put("command", "why"), TIMEOUT)
+                .path("cluster")
+                .asString("");
     }
 
     private Map<String, Callable<?>> durableOperations(Connection connection) throws Exception {
