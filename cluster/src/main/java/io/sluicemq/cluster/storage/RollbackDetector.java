@@ -37,7 +37,8 @@ public final class RollbackDetector implements Closeable {
         this.file = file;
         this.origin = origin;
         this.self = self;
-        this.stored = Files.exists(file) ? MemberGenerations.decode(ChecksummedFile.read(file)) : MemberGenerations.NONE;
+        this.stored =
+                Files.exists(file) ? MemberGenerations.decode(ChecksummedFile.read(file)) : MemberGenerations.NONE;
         this.generations = stored;
         this.restored = origin.detectCopy();
     }
@@ -59,7 +60,8 @@ public final class RollbackDetector implements Closeable {
             caughtUp = false;
             restored = true;
             LogEvent.CLUSTER_MEMBER_RESTORED.log(
-                    LOG, "The data directory went back from generation {} to {}", merged.of(self), generations.of(self));
+                    LOG, "The data directory went back from generation {} to {}", merged.of(self),
+                    generations.of(self));
             origin.disown();
             write(merged);
         }

@@ -142,7 +142,8 @@ class ClusterFailoverTest {
                 .hasStackTraceContaining("the cluster leader is changing"));
         assertThat(answered).isEmpty();
         await().atMost(TIMEOUT)
-                .untilAsserted(() -> assertThat(why("a")).contains("no quorum", "b is unreachable", "c is unreachable"));
+                .untilAsserted(
+                        () -> assertThat(why("a")).contains("no quorum", "b is unreachable", "c is unreachable"));
 
         for (ForkedClusterNode follower : followers) {
             follower.signal("CONT");
