@@ -92,12 +92,18 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
         Message message = source.message();
         DeadLetterEvent.Reason reason = source.reason();
         QueueOptions options = queue.options();
+        RoutingTable<QueueProxy> table = host.table();
+        // No user chose to discard a message that this or a linked broker refuses.
+        boolean refused = source.description() != null;
         if (!options.deadLetters(reason)) {
             // A reload removed the address, or recovery completes a committed rejection.
-            publisher.drop(source);
+            if (refused) {
+                hold(source, table, "the queue no longer has a dead-letter address for a refused message");
+            } else {
+                publisher.drop(source);
+            }
             return;
         }
-        RoutingTable<QueueProxy> table = host.table();
         if (reason == DeadLetterEvent.Reason.POISONED
                 && table.queue(QueueOptions.POISON_QUEUE) == null
                 && !queue.isRemoved()) {
@@ -118,8 +124,7 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
             hold(source, table, "routing exceeds the matching work limit");
             return;
         }
-        // No user chose to discard a message that this or a linked broker refuses.
-        boolean atLeastOnce = options.deadLettersAtLeastOnce(reason) || source.description() != null;
+        boolean atLeastOnce = options.deadLettersAtLeastOnce(reason) || refused;
         List<QueueProxy> targets = takeTargets(deadLetter, reason, atLeastOnce);
         if (targets.isEmpty() && atLeastOnce && !deferred) {
             hold(source, table, "exchange '" + deadLetter.exchange() + "' has no usable route for key '"

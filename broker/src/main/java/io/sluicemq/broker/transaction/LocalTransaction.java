@@ -5,7 +5,6 @@ import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.BrokerSession.Transaction;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.Producer;
@@ -566,7 +565,7 @@ public final class LocalTransaction implements Transaction {
                                 && delivery.origin() instanceof QueueEntry entry && entry.isJournaled()) {
                                     settled.failed(
                                             entry.queueId(), entry.position(),
-                                            DeadLetterMark.encode(DeadLetterEvent.Reason.REJECTED));
+                                            DeadLetterMark.REJECTED.encode());
                                 }
                 }
             }

@@ -7,6 +7,9 @@ import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
+import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.capacity.AddressSettings.Rule;
 import io.sluicemq.broker.engine.ConsumerFilterTest.Every;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
@@ -141,15 +144,40 @@ class MatchingWorkTest {
         assertThat(broker.counters().refusedByUserLimit()).isOne();
     }
 
-    @Test
-    void shouldHoldAnUnroutableDeadLetterWhoseSelectorExceedsTheLimit() {
-        client.declares(
+    @ParameterizedTest
+    @ValueSource(strings = {"none", "crash", "stop"})
+    void shouldHoldAnUnroutableDeadLetterWhoseSelectorExceedsTheLimit(String restart) {
+        client.declaresDurable(
                 "q", Map.of("x-filter", "" + (MessageFilter.MAX_COST + 1), "x-dead-letter-exchange", "amq.fanout"));
-        client.publishesConfirmed(message("", "q", "m0")).result();
+        client.publishesConfirmed(TestBroker.persistent("", "q", "m0")).result();
+        client.declaresDurable("syncs-the-mark", Map.of());
+        for (int i = 0; i < 2 && !restart.equals("none"); i++) {
+            broker = restart.equals("crash") ? broker.crashAndReopen() : broker.stopAndReopen();
+            client = broker.connect(0);
+        }
 
         client.binds("amq.fanout", client.declares("dead", Map.of()));
 
         assertThat(client.depth("dead")).isOne();
+    }
+
+    @Test
+    void shouldHoldARefusedMessageWhileItsDeadLetterAddressIsRemoved() {
+        Rule toDead = new Rule("q", null, null, null, null, null, null, null, null, "dead", null);
+        Rule tooSmall = new Rule("dead", 10L, null, AddressFullPolicy.FAIL, null, null, null, null);
+        reload(toDead, tooSmall);
+        client.declares("q", Map.of("x-filter", "" + (MessageFilter.MAX_COST + 1)));
+        client.publishesConfirmed(message("", "q", "m0")).result();
+
+        reload();
+        reload(toDead);
+
+        assertThat(client.depth("dead")).isOne();
+    }
+
+    private void reload(Rule... rules) {
+        broker.engine.addressSettings(new AddressSettings(List.of(rules)));
+        broker.settle();
     }
 
     @Test

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.queue.checkpoint;
 
-import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
@@ -57,16 +56,16 @@ public final class JournaledMessages {
         /** Transient records are excluded from checkpoints. */
         final boolean isTransient;
 
-        final DeadLetterEvent.Reason reason;
-        /** Whether it has a {@link DeadLetterMark}; otherwise recovery returns it to the queue. */
+        final DeadLetterMark mark;
+        /** Whether the mark is journaled; otherwise recovery returns it to the queue. */
         boolean marked;
         /** Changed by compaction. */
         long position;
 
         PendingDeadLetter(
                 int level, long position, boolean isTransient, int share, int headerBytes, int bodyBytes,
-                long expiresAtMillis, DeadLetterEvent.Reason reason) {
-            this.reason = reason;
+                long expiresAtMillis, DeadLetterMark mark) {
+            this.mark = mark;
             this.level = level;
             this.position = position;
             this.isTransient = isTransient;
@@ -171,12 +170,12 @@ public final class JournaledMessages {
 
     /** Keeps a message recoverable from this queue until {@link #completeDeadLetter} is called. */
     public void addDeadLetter(
-            DeadLetterEvent.Reason reason, int level, long location, int share, int headerBytes, int bodyBytes,
+            DeadLetterMark mark, int level, long location, int share, int headerBytes, int bodyBytes,
             long expiresAtMillis) {
         if (location != QueueEntry.NOT_JOURNALED) {
             long position = PagedIndex.position(location);
             PendingDeadLetter added = new PendingDeadLetter(level, position, PagedIndex.isTransient(location), share,
-                    headerBytes, bodyBytes, expiresAtMillis, reason);
+                    headerBytes, bodyBytes, expiresAtMillis, mark);
             if (deadLetters.putIfAbsent(position, added) == null && !added.isTransient) {
                 durableDeadLetters++;
             }
@@ -192,7 +191,7 @@ public final class JournaledMessages {
         PendingDeadLetter found = deadLetters.get(position);
         if (found != null && !found.marked) {
             found.marked = true;
-            journal.accept(found.position, DeadLetterMark.encode(found.reason));
+            journal.accept(found.position, found.mark.encode());
         }
     }
 
@@ -206,7 +205,7 @@ public final class JournaledMessages {
             }
             if (!each.isTransient) {
                 each.marked = true;
-                marks.failed(queueId, each.position, DeadLetterMark.encode(each.reason));
+                marks.failed(queueId, each.position, each.mark.encode());
             }
         }
         journal.accept(marks);

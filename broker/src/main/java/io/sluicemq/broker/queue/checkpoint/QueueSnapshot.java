@@ -1,6 +1,5 @@
 package io.sluicemq.broker.queue.checkpoint;
 
-import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.IndexBlockCodec;
 import io.sluicemq.broker.queue.index.PagedIndex;
@@ -102,7 +101,7 @@ public final class QueueSnapshot {
                 continue;
             }
             if (each.marked) {
-                failed.put(each.position, DeadLetterMark.encode(each.reason));
+                failed.put(each.position, each.mark.encode());
             }
             open(levels, each.level).residents.add(new ResidentEntry(
                     BEFORE_ALL, each.position, each.share, each.headerBytes, each.bodyBytes, each.expiresAtMillis));

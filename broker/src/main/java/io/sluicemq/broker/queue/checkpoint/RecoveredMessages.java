@@ -1,6 +1,5 @@
 package io.sluicemq.broker.queue.checkpoint;
 
-import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageCapacityCharge;
 import io.sluicemq.broker.journal.DeadLetterMark;
@@ -40,13 +39,13 @@ public final class RecoveredMessages {
     private long deliveredUpTo = QueueEntry.NOT_JOURNALED;
     private RecoveredTransfers transfers;
     private Map<Long, MessageCapacityCharge> charges = Map.of();
-    private final Map<Long, DeadLetterEvent.Reason> deadLetterMarks = new HashMap<>(0);
+    private final Map<Long, DeadLetterMark> deadLetterMarks = new HashMap<>(0);
     private final List<RecoveredDeadLetter> deadLetters = new ArrayList<>(0);
     private final RecoveredHolds holds = new RecoveredHolds();
     private boolean queueDeleted;
 
     /** A message that had left the queue but had not reached its dead-letter target. */
-    public record RecoveredDeadLetter(ScheduledMessage entry, DeadLetterEvent.Reason reason) {}
+    public record RecoveredDeadLetter(ScheduledMessage entry, DeadLetterMark mark) {}
 
     public RecoveredMessages(QueueOptions options) {
         this.options = options;
@@ -97,11 +96,11 @@ public final class RecoveredMessages {
     }
 
     public void onDeliveryFailed(long position, int deliveries) {
-        DeadLetterEvent.Reason reason = DeadLetterMark.decode(deliveries);
-        if (reason == null) {
+        DeadLetterMark mark = DeadLetterMark.decode(deliveries);
+        if (mark == null) {
             failed.put(position, deliveries);
         } else {
-            deadLetterMarks.put(position, reason);
+            deadLetterMarks.put(position, mark);
         }
     }
 
@@ -194,8 +193,8 @@ public final class RecoveredMessages {
         LongHashSet duplicates = new LongHashSet();
         possibleDuplicates.forEachLong(position -> duplicates.add(finalPosition(position, moves)));
         Map<Long, Integer> stillFailed = new HashMap<>();
-        Map<Long, DeadLetterEvent.Reason> marks = new HashMap<>();
-        deadLetterMarks.forEach((position, reason) -> marks.put(finalPosition(position, moves), reason));
+        Map<Long, DeadLetterMark> marks = new HashMap<>();
+        deadLetterMarks.forEach((position, mark) -> marks.put(finalPosition(position, moves), mark));
         LongHashSet seen = new LongHashSet();
         for (int level = 0; level < levels.length; level++) {
             PagedIndex found = levels[level];
@@ -259,11 +258,11 @@ public final class RecoveredMessages {
         failed = stillFailed;
     }
 
-    /** @param reason null for a message that was deleted with its queue */
-    private void addDeadLetter(ScheduledMessage entry, DeadLetterEvent.Reason reason, RecordRetainer out) {
-        if (reason != null) {
+    /** @param mark null for a message that was deleted with its queue */
+    private void addDeadLetter(ScheduledMessage entry, DeadLetterMark mark, RecordRetainer out) {
+        if (mark != null) {
             out.retain(entry.location, entry.share);
-            deadLetters.add(new RecoveredDeadLetter(entry, reason));
+            deadLetters.add(new RecoveredDeadLetter(entry, mark));
         }
     }
 

@@ -8,6 +8,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
 import io.sluicemq.broker.queue.consumer.QueueConsumers;
 import io.sluicemq.broker.queue.context.QueueContext;
@@ -815,7 +816,7 @@ public final class QueuePager implements PagedMessageExpiry {
                     expired.expiresAtMillis, null);
         } else if (deadLetters) {
             journaled.addDeadLetter(
-                    DeadLetterEvent.Reason.EXPIRED, expired.level, expired.location, expired.share, expired.headerBytes,
+                    DeadLetterMark.EXPIRED, expired.level, expired.location, expired.share, expired.headerBytes,
                     expired.bodyBytes, expired.expiresAtMillis);
             dequeue.deadLetterBacklog().addExpired(expired.location, expired.share, bytes, expired.charge);
         } else {

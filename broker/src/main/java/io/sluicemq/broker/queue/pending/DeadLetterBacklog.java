@@ -5,6 +5,7 @@ import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageCapacityCharge;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.context.QueueContext;
@@ -105,8 +106,8 @@ public final class DeadLetterBacklog {
             if (!resident) {
                 stored = position + PagedIndex.TRANSIENT;
                 storedShare = queue.journal().lastRecordBytes();
-                journaled.addDeadLetter(
-                        reason, 0, stored, storedShare, message.headerBytes(), message.bodyBytes(), QueueEntry.NEVER);
+                journaled.addDeadLetter(DeadLetterMark.of(reason, description), 0, stored, storedShare,
+                        message.headerBytes(), message.bodyBytes(), QueueEntry.NEVER);
             }
         }
         if (!resident && message.hasContent()) {
@@ -147,11 +148,11 @@ public final class DeadLetterBacklog {
         for (RecoveredMessages.RecoveredDeadLetter each : recovered) {
             ScheduledMessage entry = each.entry();
             queue.account().addUnreserved(entry.sizeBytes(), 1);
-            journaled.addDeadLetter(each.reason(), entry.level, entry.location, entry.share, entry.headerBytes,
+            journaled.addDeadLetter(each.mark(), entry.level, entry.location, entry.share, entry.headerBytes,
                     entry.bodyBytes, entry.expiresAtMillis);
             journaled.markDeadLetter(entry.location, (position, alreadyRecorded) -> {});
-            append(new WaitingDeadLetter(
-                    null, entry.location, entry.share, entry.sizeBytes(), entry.charge, each.reason(), null, null));
+            append(new WaitingDeadLetter(null, entry.location, entry.share, entry.sizeBytes(), entry.charge,
+                    each.mark().reason(), each.mark().description(), null));
         }
     }
 

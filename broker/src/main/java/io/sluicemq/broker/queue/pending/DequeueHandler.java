@@ -8,6 +8,7 @@ import io.sluicemq.api.RemovalReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
 import io.sluicemq.broker.queue.consumer.UndeliverableHereIndex;
 import io.sluicemq.broker.queue.context.QueueContext;
@@ -225,9 +226,8 @@ public final class DequeueHandler {
         if (queue.options().deadLetters(reason)
                 && (reason != DeadLetterEvent.Reason.MAX_LENGTH || !isDeadLetterBacklogFull())) {
             journaled.addDeadLetter(
-                    reason, ready.level(message.priority()), position, share, message.headerBytes(),
-                    message.bodyBytes(),
-                    expiresAtMillis);
+                    DeadLetterMark.of(reason, description), ready.level(message.priority()), position, share,
+                    message.headerBytes(), message.bodyBytes(), expiresAtMillis);
             hasDeadLettered = true;
             boolean recorded = committed || queue.options().deadLettersAtLeastOnce(reason);
             deadLetterBacklog.add(message, reason, description, position, share, recorded ? null : completion);
