@@ -65,13 +65,12 @@ final class PendingGets {
     /** Completes the pending gets whose result is known. */
     void serve() {
         while (!gets.isEmpty()) {
-            boolean removed = queue.isRemoved();
-            if (!removed && (dispatcher.isSuspended() || dequeue.isDeadLetterBacklogFull())) {
-                return; // resumed when the dead-letter backlog shrinks
+            if (!queue.isRemoved() && dispatcher.isSuspended()) {
+                return;
             }
             QueueConsumer receiver = gets.peek().receiver;
             QueueEntry entry = null;
-            if (!removed && ready.size() > 0) {
+            if (!isUnavailable()) {
                 if (receiver.isScanPending()) {
                     return;
                 }
@@ -84,7 +83,7 @@ final class PendingGets {
                 receiver.scans = true;
             } else if (entry != null) {
                 complete(entry, pending::remove);
-            } else if (removed || ready.size() == 0 || receiver.scans && !receiver.isScanPending()) {
+            } else if (isUnavailable() || receiver.scans && !receiver.isScanPending()) {
                 gets.poll().ifEmpty.run();
             } else if (receiver.scans) {
                 dispatcher.dispatch(); // starts the scan's read
@@ -94,6 +93,11 @@ final class PendingGets {
                 return;
             }
         }
+    }
+
+    /** The dead-letter backlog may stay full indefinitely, and a waiting get would block the client's channel. */
+    private boolean isUnavailable() {
+        return queue.isRemoved() || ready.size() == 0 || dequeue.isDeadLetterBacklogFull();
     }
 
     private void complete(QueueEntry entry, Consumer<QueueEntry> removeFromReady) {
