@@ -109,6 +109,11 @@ public abstract class Producer {
     /** Reports a rejected publish that has no confirm, so the protocol must notify the client another way. */
     public abstract void onRejected(BrokerError error);
 
+    /** Returns whether {@link #onRejected} also reports a queue whose length limit rejects the publish. */
+    public boolean reportsQueueOverflow() {
+        return true;
+    }
+
     /** Pauses or resumes publishing, if the protocol can do so without affecting other traffic. */
     protected abstract void onThrottleChanged(boolean throttled);
 }

@@ -108,7 +108,7 @@ public final class DuplicateDetector {
         /** Null once stored, so that waiting for the disk does not retain the content. */
         private Message message;
         /** A length limit rejects after the append, so the message's own record must not contain the ID. */
-        private boolean mayBeRejected;
+        private final boolean mayBeRejected;
 
         FirstPublish(DuplicateId id, Message message, RoutingResult route, Completion completion) {
             super(context.loop);
@@ -116,9 +116,7 @@ public final class DuplicateDetector {
             this.cache = context.duplicateIds.cacheFor(id);
             this.completion = completion;
             this.durable = message.durable() && route.isJournaled();
-            for (QueueProxy target : route.targets()) {
-                mayBeRejected |= target.queue().options().rejectsOverflow();
-            }
+            this.mayBeRejected = route.rejectsOverflow();
             this.message = message.duplicateId(mayBeRejected ? null : id);
         }
 

@@ -99,6 +99,16 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         return false;
     }
 
+    /** Whether any target has a length limit that rejects new messages. */
+    public boolean rejectsOverflow() {
+        for (QueueProxy target : targets) {
+            if (target.queue().options().rejectsOverflow()) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     /** Whether a memory alarm blocks the producers of any target. */
     public boolean exceedsMemoryShare() {
         for (QueueProxy target : targets) {

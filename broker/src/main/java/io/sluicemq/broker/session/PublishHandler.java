@@ -104,7 +104,18 @@ final class PublishHandler {
     /** Stores an admitted message unless it is a duplicate. A link has its own sequence numbers. */
     private void proceed(
             Message message, RoutingResult route, boolean[] reserved, Completion completion, Producer producer) {
-        if (message.duplicateId() == null) {
+        if (completion == null && producer != null && producer.reportsQueueOverflow() && route.rejectsOverflow()) {
+            Completion report = new Completion(context.loop) {
+                @Override
+                protected void complete(BrokerError rejection) {
+                    if (rejection != null) {
+                        producer.onRejected(rejection);
+                    }
+                }
+            };
+            proceed(message, route, reserved, report, producer);
+            report.seal();
+        } else if (message.duplicateId() == null) {
             store(message, route, reserved, completion, producer);
         } else if (route.size() == 0 || completion instanceof StreamCompletion) {
             store(message.duplicateId(null), route, reserved, completion, producer);

@@ -119,6 +119,11 @@ final class SimulatedProducer extends Producer {
     }
 
     @Override
+    public boolean reportsQueueOverflow() {
+        return false;
+    }
+
+    @Override
     public String toString() {
         return name;
     }

@@ -46,6 +46,12 @@ final class ChannelProducer extends ParkingProducer {
         }
     }
 
+    /** RabbitMQ's clients expect the channel to stay open. */
+    @Override
+    public boolean reportsQueueOverflow() {
+        return false;
+    }
+
     @Override
     protected boolean isOpen() {
         return channel.isOpen();

@@ -702,7 +702,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         connection().loop().execute(() -> detach(new ErrorCondition(error.condition(), error.description(), info)));
     }
 
-    /** Called when a full address rejects a pre-settled message. */
+    /** Called when a full address or queue rejects a pre-settled message. */
     void onPresettledRejected(BrokerError error) {
         if (attached()) {
             reportRejection(null, null, null, Amqp10Error.of(error));

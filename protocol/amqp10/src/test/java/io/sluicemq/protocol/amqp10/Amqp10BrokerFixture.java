@@ -1,12 +1,13 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.api.Broker.SessionSpec;
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.TopologyOperations.QueueStatus;
 import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.broker.capacity.AddressSettings;
@@ -17,7 +18,10 @@ import io.sluicemq.protocol.amqp10.terminus.TerminusOptions;
 import io.sluicemq.testkit.ManualLoop;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
 /** A real broker on manually driven event loops. */
@@ -56,43 +60,28 @@ final class Amqp10BrokerFixture {
         links = new ResumableLinkRegistry(broker);
     }
 
-    /** Deletes a queue from a separate session. */
+    void declareQueue(String name, Map<String, Object> arguments) {
+        this.<QueueStatus>inSeparateSession(
+                (client, done) -> client.declareQueue(new QueueSpec(name, false, false, false, arguments), done));
+    }
+
     void deleteQueue(String name) {
+        this.<Long>inSeparateSession((client, done) -> client.deleteQueue(name, false, false, done));
+    }
+
+    private <T> void inSeparateSession(BiConsumer<BrokerSession, Callback<T>> request) {
         ManualLoop loop = loops.get(0);
+        SessionSpec spec = new SessionSpec(
+                "/", UserPrincipal.named("admin", UserAccess.ALL), "admin", "test", "", new NoOpListener());
         loop.run(() -> broker.connect(
-                new SessionSpec("/", UserPrincipal.named("admin", UserAccess.ALL), "admin", "test", "",
-                        new NoOpListener()),
-                loop,
-                new Callback<>() {
-                    @Override
-                    public void onSuccess(BrokerSession client) {
-                        client.deleteQueue(name, false, false, new Callback<>() {
-                            @Override
-                            public void onSuccess(Long messages) {
-                                client.close(new Callback<>() {
-                                    @Override
-                                    public void onSuccess(Void result) {}
-
-                                    @Override
-                                    public void onFailure(BrokerError error) {
-                                        throw new AssertionError(error.toString());
-                                    }
-                                });
-                            }
-
-                            @Override
-                            public void onFailure(BrokerError error) {
-                                throw new AssertionError(error.toString());
-                            }
-                        });
-                    }
-
-                    @Override
-                    public void onFailure(BrokerError error) {
-                        throw new AssertionError(error.toString());
-                    }
-                }));
+                spec, loop, expect(client -> request.accept(client, expect(_ -> client.close(expect(_ -> {})))))));
         loops.runAll();
+    }
+
+    private static <T> Callback<T> expect(Consumer<T> success) {
+        return Callback.of(success, error -> {
+            throw new AssertionError(error.toString());
+        });
     }
 
     private static final class NoOpListener implements SessionListener {

@@ -70,6 +70,16 @@ class RefusalByDetachTest {
         assertThat(detachError().getCondition()).isEqualTo(AmqpError.RESOURCE_LIMIT_EXCEEDED);
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"reject-publish", "reject-publish-dlx"})
+    void shouldDetachForQueueAtItsLengthLimit(String overflow) {
+        lab.declareQueue("short", Map.of("x-max-length", 1, "x-overflow", overflow));
+        peer.attachSender(0, "short");
+        send(0, true, null);
+        send(1, true, null);
+        assertThat(detachError().getCondition()).isEqualTo(AmqpError.RESOURCE_LIMIT_EXCEEDED);
+    }
+
     @Test
     void shouldDetachCoordinatorForFailedPresettledDischarge() {
         new TransactionController(peer).attach();
