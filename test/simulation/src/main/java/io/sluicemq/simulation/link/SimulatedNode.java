@@ -1,6 +1,7 @@
 package io.sluicemq.simulation.link;
 
 import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.base.Loop;
@@ -142,7 +143,11 @@ final class SimulatedNode {
     }
 
     void reloadLinks() {
-        simulation.expectSuccess(links.apply(simulation.layout.entries(index, random)));
+        applyLinks(simulation.layout.entries(index, random));
+    }
+
+    void applyLinks(List<LinkConfig> entries) {
+        simulation.expectSuccess(links.apply(entries));
     }
 
     void setLimits(AddressSettings settings) {
