@@ -142,6 +142,9 @@ final class NettyLoop implements Loop {
         private Runnable end;
         private final SocketReadCoalescer coalescer;
         private boolean endPostponed;
+        private long taskDeadlineNanos;
+        /** The tasks that were waiting after the last I/O poll and have not run yet; negative until counted. */
+        private int earlierTasks;
 
         BatchingEventLoop(IoEventLoopGroup group, Executor executor, IoHandlerFactory handlers, long maxReadDelay) {
             super(
@@ -162,6 +165,30 @@ final class NettyLoop implements Loop {
         @Override
         protected boolean hasTasks() {
             return endPostponed || super.hasTasks();
+        }
+
+        @Override
+        protected boolean runAllTasks(long timeoutNanos) {
+            taskDeadlineNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(TASK_QUANTUM_MILLIS);
+            earlierTasks = -1;
+            return super.runAllTasks(timeoutNanos);
+        }
+
+        /**
+         * Netty checks the quantum only after every 64 tasks, so work that yields by queuing its next slice would run
+         * 64 slices without an I/O poll. Earlier tasks and the final flush are exempt, so sockets cannot starve them.
+         */
+        @Override
+        protected Runnable pollTask() {
+            if (earlierTasks < 0) {
+                earlierTasks = pendingTasks();
+            }
+            if (earlierTasks > 0) {
+                earlierTasks--;
+            } else if (peekTask() != end && System.nanoTime() - taskDeadlineNanos > 0) {
+                return null;
+            }
+            return super.pollTask();
         }
 
         /** May sleep before polling, to coalesce reads. Tasks and timers wait meanwhile, so delays are short. */

@@ -131,6 +131,31 @@ class NettyLoopTest {
     }
 
     @Test
+    void shouldPollSocketsBetweenTheSlicesOfLongWork() {
+        var slicesBeforePoll = new CompletableFuture<Integer>();
+        var work = new Runnable() {
+            int slices;
+
+            @Override
+            public void run() {
+                slices++;
+                for (long start = System.nanoTime(); System.nanoTime() - start < 3_000_000;) {
+                    Thread.onSpinWait();
+                }
+                if (!slicesBeforePoll.isDone()) {
+                    first.execute(this);
+                }
+            }
+        };
+        first.execute(() -> first.atIterationEnd(() -> {
+            first.execute(work);
+            // A hook that another hook adds runs after the next I/O poll.
+            first.atIterationEnd(() -> slicesBeforePoll.complete(work.slices));
+        }));
+        assertThat(slicesBeforePoll.join()).isLessThanOrEqualTo(2);
+    }
+
+    @Test
     void shouldRecordAFailedTaskAndContinue() throws Exception {
         try (var log = new LogCapture()) {
             first.execute(() -> {

@@ -28,6 +28,9 @@ import java.util.Map;
 @LoopOwned
 public final class AdmissionController {
 
+    /** The enqueues, beyond one per request, after which the admission of blocked requests yields the loop. */
+    private static final int MAX_FAN_OUT = 2048;
+
     final Loop loop;
     final LoopCounters counters;
     final LoopMemoryTracker memory;
@@ -114,13 +117,20 @@ public final class AdmissionController {
     void retry(BlockedRequest first, CapacityAccount.Grant pool) {
         ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
         ready.add(first);
-        for (BlockedRequest next = ready.pollFirst(); next != null; next = ready.pollFirst()) {
+        int fanOut = 0;
+        while (!ready.isEmpty()) {
+            if (fanOut > MAX_FAN_OUT) {
+                loop.atIterationEnd(() -> ready.forEach(later -> retry(later, null)));
+                break;
+            }
+            BlockedRequest next = ready.removeFirst();
             if (!next.mayRetry()) {
                 continue; // its session closed while earlier requests were admitted
             }
             ProducerWaitQueue waitQueue = next.waitQueue();
             AdmissionRequest request = next.request();
             QueueProxy[] targets = request.targets();
+            fanOut += targets.length - 1;
             // The request stays at the head until admitted, so re-entrant submissions queue behind it.
             next.admitting(true);
             CapacityAccount full = tryAdmit(request, pool);

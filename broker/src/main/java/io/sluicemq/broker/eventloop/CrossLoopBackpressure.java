@@ -15,6 +15,9 @@ public final class CrossLoopBackpressure {
     private static final long MAX_IN_FLIGHT_BYTES = 8L << 20;
     private static final long RESUME_BYTES = 2L << 20;
 
+    /** Bounds the number of enqueues in flight, all of which precede another client's work on the target loop. */
+    private static final int MIN_MESSAGE_BYTES = 1024;
+
     private final Loop loop;
     private final JournalBackpressure journal;
     private final List<Runnable> paused = new ArrayList<>();
@@ -34,7 +37,7 @@ public final class CrossLoopBackpressure {
     }
 
     public void onSent(Loop target, int bytes) {
-        inFlightBytes[target.index()] += bytes;
+        inFlightBytes[target.index()] += Math.max(bytes, MIN_MESSAGE_BYTES);
     }
 
     /** Received bytes are reported back to the source once per iteration. */
@@ -43,7 +46,7 @@ public final class CrossLoopBackpressure {
         if (sources[index] == null) {
             sources[index] = source;
         }
-        unreportedBytes[index] += bytes;
+        unreportedBytes[index] += Math.max(bytes, MIN_MESSAGE_BYTES);
         if (!reportScheduled) {
             reportScheduled = true;
             loop.atIterationEnd(this::report);

@@ -24,8 +24,8 @@ final class SessionBudget implements ConnectionMemory {
     private static final long CONSUMER_BYTES = 512;
     private static final long SMALL_HOLDER_BYTES = 64 * 1024;
 
-    /** One enqueue in the units of matching work, so that a slice covers about 10,000. */
-    private static final long ENQUEUE_COST = 100;
+    /** One enqueue in the units of matching work, so that a slice covers about 2,600. */
+    private static final long ENQUEUE_COST = 400;
 
     private final SessionRegistry registry;
     private final SessionSpec spec;

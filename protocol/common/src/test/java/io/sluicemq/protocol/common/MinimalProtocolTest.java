@@ -137,7 +137,7 @@ class MinimalProtocolTest {
                         client, "amq.topic", "wide", List.of(), empty, empty, false, 4, Message.NO_TTL, null);
                 client.session().publish(message, null);
             }
-            assertThat(published).isBetween(200, 220);
+            assertThat(published).isBetween(50, 60);
         });
         assertThat(client.canRead()).isTrue();
     }

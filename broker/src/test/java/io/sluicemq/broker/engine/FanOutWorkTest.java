@@ -1,0 +1,60 @@
+package io.sluicemq.broker.engine;
+
+import static io.sluicemq.broker.engine.TestBroker.message;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.capacity.AddressSettings.Rule;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.queue.Queue;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** The work that publishes to 100 queues can cause in one loop iteration is bounded. */
+class FanOutWorkTest {
+
+    private final JournaledTestBroker broker = JournaledTestBroker.fresh(2);
+    private final TestClient client = broker.connect(0);
+
+    FanOutWorkTest() {
+        IntStream.range(0, 100).forEach(i -> client.binds("amq.fanout", client.declares("q" + i, Map.of())));
+    }
+
+    @Test
+    void shouldLimitTheSmallEnqueuesInFlightToAnotherLoop() {
+        boolean[] congested = new boolean[1];
+
+        client.does(() -> {
+            publish(200);
+            congested[0] = client.client.congested(() -> {});
+        });
+
+        assertThat(congested[0]).isTrue();
+    }
+
+    @Test
+    void shouldAdmitBlockedPublishesOverSeveralIterations() {
+        broker.engine.addressSettings(new AddressSettings(
+                List.of(new Rule("q0", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
+        broker.settle();
+        client.does(() -> publish(200));
+        Queue local = broker.engine.context(0).queues.iterator().next();
+        assertThat(local.ready()).isOne();
+
+        broker.schedule = new SplittableRandom(1);
+        broker.engine.addressSettings(AddressSettings.NONE);
+        for (int before = local.ready(); broker.stepRandomly(); before = local.ready()) {
+            assertThat(local.ready() - before).isLessThan(50);
+        }
+
+        assertThat(local.ready()).isEqualTo(200);
+    }
+
+    private void publish(int count) {
+        IntStream.range(0, count).forEach(i -> client.client.publish(message("amq.fanout", "", "m" + i), null));
+    }
+}
