@@ -62,6 +62,9 @@ final class LeadershipController {
     /** Runs on one thread, after each event and periodically: Ratis does not report the loss of a leader. */
     void evaluate() {
         RaftMember raft = local.raft();
+        if (raft != null) {
+            raft.adaptElectionTimeout();
+        }
         announce(raft == null ? null : raft.leader(), raft == null ? 0 : raft.term());
         if (beginning != null && beginning.isDone()) {
             Epoch begun = beginning.isCompletedExceptionally() ? null : beginning.join();

@@ -20,6 +20,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
@@ -54,6 +55,7 @@ import org.jspecify.annotations.Nullable;
 /** A running Ratis server with one group. Thread-safe. */
 public final class RaftMember implements Closeable {
     private static final Duration APPEND_TIMEOUT = Duration.ofMinutes(1);
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(5);
 
     private final RaftPeerId id;
     private final RaftGroupId group;
@@ -66,10 +68,12 @@ public final class RaftMember implements Closeable {
     private final RaftTransport transport;
     private final RaftServer server;
     private final RaftServer.Division division;
+    private final ElectionBackOff backOff;
     private final ClientId client = ClientId.randomId();
-    private final Object appendLock = new Object();
+    private final ReentrantLock appendLock = new ReentrantLock();
     private volatile long lastAppendNanos = System.nanoTime();
     private volatile boolean logUnreadable;
+    private volatile boolean closed;
 
     /** Verifies the directory and creates a server that is not started. */
     public RaftMember(
@@ -102,6 +106,7 @@ public final class RaftMember implements Closeable {
                 .setStateMachine(stateMachine)
                 .build();
         this.division = server.getDivision(group);
+        this.backOff = new ElectionBackOff(division);
     }
 
     private static List<RaftPeer> peers(List<String> memberIds) {
@@ -198,7 +203,11 @@ public final class RaftMember implements Closeable {
 
     private AppendEntriesReplyProto append(AppendEntriesRequestProto request) throws IOException {
         checkAddressee(request.getServerRequest());
-        synchronized (appendLock) {
+        appendLock.lock();
+        try {
+            if (closed) {
+                throw new IOException("replication has stopped on this node");
+            }
             // The division handles the request on this thread; the server would hand it to a pool.
             AppendEntriesReplyProto reply =
                     await(((RaftServerAsynchronousProtocol) division).appendEntriesAsync(request), APPEND_TIMEOUT);
@@ -217,6 +226,8 @@ public final class RaftMember implements Closeable {
                 }
             }
             return reply;
+        } finally {
+            appendLock.unlock();
         }
     }
 
@@ -318,6 +329,11 @@ public final class RaftMember implements Closeable {
         rollback.maintain(replica.applied().index());
     }
 
+    /** Adapts the election timeout to failed elections. Called periodically, by one thread. Does not block. */
+    public void adaptElectionTimeout() {
+        backOff.update(term(), leader() != null);
+    }
+
     /** Returns false once Ratis has shut itself down or cannot read its log. */
     public boolean isHealthy() {
         return division.getInfo().isAlive() && !logUnreadable;
@@ -368,9 +384,22 @@ public final class RaftMember implements Closeable {
 
     @Override
     public void close() throws IOException {
+        closed = true;
         try (highWater;
                 rollback) {
+            awaitLastAppend();
             server.close();
+        }
+    }
+
+    /** Ratis logs an error if its log is closed during an append. An append to a failed log may never finish. */
+    private void awaitLastAppend() {
+        try {
+            if (appendLock.tryLock(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
+                appendLock.unlock();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
     }
 }

@@ -1,8 +1,10 @@
 package io.sluicemq.cluster.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.cluster.net.PeerNetwork;
+import io.sluicemq.cluster.net.PeerRequest;
 import io.sluicemq.cluster.storage.MemberFiles;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.cluster.storage.RaftDirectory;
@@ -22,6 +24,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.function.Consumer;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.apache.ratis.util.ProtoUtils;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -31,6 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Ratis commits later entries after rejecting one, and commits entries that were created in an earlier term. */
 class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
     private final PeerNetwork network = new PeerNetwork("a", Duration.ofSeconds(30));
+    private final MemberIdentity identity = MemberIdentity.create(UUID.randomUUID(), "a", MemberIdentity.Stage.MEMBER);
     private final List<byte[]> withheld = new CopyOnWriteArrayList<>();
     private final List<IOException> failures = new CopyOnWriteArrayList<>();
     private volatile boolean withholding;
@@ -41,7 +49,6 @@ class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
     @BeforeEach
     void lead(@TempDir Path data) throws IOException {
         var files = new MemberFiles(data);
-        var identity = MemberIdentity.create(UUID.randomUUID(), "a", MemberIdentity.Stage.MEMBER);
         var directory = new RaftDirectory(files, identity.clusterId());
         files.writeIdentity(identity);
         files.createReplica(Map.of());
@@ -91,6 +98,18 @@ class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
         member.propose(new byte[5 << 20], failure::complete);
 
         assertThat(failure.join()).hasMessageContaining("exceeds");
+    }
+
+    @Test
+    void shouldNotPassAnAppendToAClosedLog() throws IOException {
+        var header = RaftRpcRequestProto.newBuilder()
+                .setReplyId(ByteString.copyFromUtf8(identity.memberId()))
+                .setRaftGroupId(ProtoUtils.toRaftGroupIdProtoBuilder(RaftGroupId.valueOf(identity.clusterId())));
+        byte[] request = AppendEntriesRequestProto.newBuilder().setServerRequest(header).build().toByteArray();
+        member.close();
+
+        assertThatThrownBy(() -> member.handle(PeerRequest.APPEND_ENTRIES, request))
+                .hasMessage("replication has stopped on this node");
     }
 
     private byte[] createEntry(String document) {
