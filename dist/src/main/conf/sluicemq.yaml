@@ -83,13 +83,17 @@ http:
 # Virtual hosts: isolated namespaces of queues and exchanges. Clients use `/` by default.
 #virtual-hosts: [/]
 
-# Users with plain-text passwords, intended for tests; see [security](security.md). Without users or a users
-# file, `guest` can log in from loopback with the password `guest`.
+# Users that only this file can change; see [security](security.md). Without users or a users file, `guest`
+# can log in from loopback with the password `guest`.
 users:
   # User name.
   #- name: ann
     # Plain-text password. Quote it if it contains `#`, `:` or quotes.
     #password: "change me"
+    # Instead of `password`: the `password_hash` of exported definitions.
+    # password-hash: …
+    # Algorithm of `password-hash`: one of RabbitMQ's, or `scram` for a hash that SluiceMQ exported.
+    #hashing-algorithm: sha256
     # Virtual hosts the user may access. If unset, all of them.
     #virtual-hosts: [/]
     # Allow logins only from the broker's machine.
@@ -181,6 +185,102 @@ amqp10:
   #producer-window-size: 256KiB
   # Maximum credit per producer link, regardless of message size.
   #producer-window-messages: 1000
+
+# Resources that the broker creates if they are missing, and policies, by virtual host. Reloadable.
+declarations:
+  # One of `virtual-hosts`.
+  #- virtual-host: /
+    # Exchanges.
+    #exchanges:
+      # Exchange name.
+      #- name: events
+        # Exchange type.
+        #type: direct
+        # Store it in the journal. Otherwise every start creates it anew.
+        #durable: true
+        # Delete it when its last consumer or outgoing binding is removed.
+        #auto-delete: false
+        # Accept messages only from other exchanges.
+        #internal: false
+        # Arguments, as in an AMQP 0-9-1 declaration.
+        #arguments: {}
+    # Queues: JMS queues, or anycast addresses with a queue of the same name.
+    #queues:
+      # Queue name.
+      #- name: orders
+        # Store it in the journal. Otherwise every start creates it anew.
+        #durable: true
+        # Delete it when its last consumer or outgoing binding is removed.
+        #auto-delete: false
+        # A JMS selector. Only matching messages enter the queue.
+        #filter: "region = 'EU'"
+        # Highest distinct priority. Set 9 for a JMS queue.
+        #max-priority: 9
+        # Arguments, as in an AMQP 0-9-1 declaration.
+        #arguments: {}
+    # Bindings.
+    #bindings:
+      # A declared or predeclared exchange.
+      #- source: events
+        # The declared queue to route to.
+        #queue: orders
+        # The exchange to route to, instead of `queue`.
+        # exchange: …
+        # Binding key. If unset, it is empty.
+        #routing-key: created
+        # Arguments, as in an AMQP 0-9-1 declaration.
+        #arguments: {}
+    # Topics and their queues. A topic without queues needs no declaration.
+    #addresses:
+      # Name of the topic or Artemis address.
+      #- name: news
+        # Named queues of the address, with the JMS priorities.
+        #queues:
+          # Queue name; also reachable as `address::queue`.
+          #- name: archive
+            # `multicast`: the queue receives every message of the topic. `anycast`: Core producers send to
+            # the address's anycast queues in turn.
+            #routing-type: multicast
+            # Store it in the journal. Otherwise every start creates it anew.
+            #durable: true
+            # A JMS selector. Only matching messages enter the queue.
+            #filter: "region = 'EU'"
+            # Arguments, as in an AMQP 0-9-1 declaration.
+            #arguments: {}
+        # JMS durable subscriptions, which collect messages before their subscriber first connects.
+        #subscriptions:
+          # Subscription name.
+          #- name: audit
+            # The subscriber's client ID, if it has one.
+            #client-id: billing
+            # Whether it is a shared subscription. If unset, true without `client-id`.
+            #shared: false
+            # A JMS selector. Only matching messages enter the queue.
+            #filter: "region = 'EU'"
+    # RabbitMQ policies.
+    #policies:
+      # Policy name.
+      #- name: limit
+        # A regular expression (RE2) that must be found in the name.
+        #pattern: "^orders"
+        # The kind of resource.
+        #apply-to: all
+        # Of the matching policies, only the one with the highest priority applies.
+        #priority: 0
+        # Values by policy key.
+        #definition: {max-length: 1000}
+    # RabbitMQ operator policies, which limit queues in addition to `policies`.
+    #operator-policies:
+      # Policy name.
+      #- name: limit
+        # A regular expression (RE2) that must be found in the name.
+        #pattern: "^orders"
+        # The kind of resource.
+        #apply-to: all
+        # Of the matching policies, only the one with the highest priority applies.
+        #priority: 0
+        # Values by policy key.
+        #definition: {max-length: 1000}
 
 # Limits, full policies and dead-letter settings by address pattern. Reloadable.
 address-settings:

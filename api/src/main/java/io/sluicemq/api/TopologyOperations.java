@@ -1,8 +1,10 @@
 package io.sluicemq.api;
 
 import io.sluicemq.base.LoopOwned;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** The part of a {@link BrokerSession} that declares, inspects and deletes exchanges, queues and bindings. */
@@ -105,6 +107,24 @@ public interface TopologyOperations {
         public static final String SUBSCRIPTION_KEY = "x-key";
 
         public static final String GENERATED_NAME_PREFIX = "amq.gen-";
+
+        /** Argument that holds the queue type, {@code classic} or {@code quorum}. */
+        public static final String TYPE = "x-queue-type";
+
+        /** Boolean argument that marks one of several anycast queues of a Core address. */
+        public static final String ANYCAST = "core.anycast";
+
+        /** Returns the queue type. */
+        public String type() {
+            return Objects.toString(arguments.get(TYPE), "classic");
+        }
+
+        /** Returns a copy with one more argument. */
+        public QueueSpec with(String argument, Object value) {
+            Map<String, @Nullable Object> all = new HashMap<>(arguments);
+            all.put(argument, value);
+            return new QueueSpec(name, durable, exclusive, autoDelete, all);
+        }
     }
 
     record QueueStatus(String name, long readyMessages, int consumers) {}

@@ -39,6 +39,10 @@ public enum LogEvent {
             "Start the broker with `--config` to enable reloading."),
     DEPRECATED_KEY(1105, Level.WARN, "A configuration key was given by a deprecated name. Its value still applies.",
             "Rename the key; see [deprecated names](configuration.md#deprecated-names)."),
+    DECLARATION_NOT_APPLIED(1120, Level.WARN,
+            "A configured queue, exchange or binding conflicts with an existing one, or could not be created. Existing"
+                    + " resources are unchanged.",
+            "Correct the declaration, or delete the existing resource and reload."),
     CERTIFICATE_RENEWED(1201, Level.INFO,
             "A listener or the HTTP server loaded a new TLS certificate for new connections.", "None."),
     CERTIFICATE_EXPIRING(1202, Level.WARN,

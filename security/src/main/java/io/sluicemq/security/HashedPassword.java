@@ -3,6 +3,7 @@ package io.sluicemq.security;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.Objects;
+import java.util.function.Function;
 
 /**
  * A password stored as SCRAM keys (RFC 5802, RFC 7677), which also verify PLAIN logins. Thread-safe.
@@ -17,11 +18,15 @@ public final class HashedPassword {
     /** Verifies plaintext logins. SHA-256 is the faster hash on CPUs with SHA instructions. */
     private static final ScramHash VERIFICATION_HASH = ScramHash.SHA_256;
 
+    private static final String SCRAM = "scram";
+
     private static final byte[] PROCESS_KEY = DecoyScramKeyGenerator.newSecret();
 
     private final ScramKeys sha256;
     private final ScramKeys sha512;
     private final ImportedPasswordHash imported;
+    /** Derives the SCRAM keys of an imported password. */
+    private final Function<String, HashedPassword> rehash;
     private volatile HashedPassword rehashed;
     private volatile byte[] cachedMac;
 
@@ -29,9 +34,11 @@ public final class HashedPassword {
         this.sha256 = sha256;
         this.sha512 = sha512;
         this.imported = null;
+        this.rehash = null;
     }
 
-    private HashedPassword(ImportedPasswordHash imported) {
+    private HashedPassword(ImportedPasswordHash imported, Function<String, HashedPassword> rehash) {
+        this.rehash = rehash;
         this.sha256 = null;
         this.sha512 = null;
         this.imported = imported;
@@ -39,17 +46,36 @@ public final class HashedPassword {
 
     /**
      * Parses a RabbitMQ password hash, given as {@code sha256:}, {@code sha512:} or {@code md5:} followed by base 64.
+     * Also accepts the output of {@link #exported}.
      *
      * @throws IllegalArgumentException if it is malformed; the message does not quote the input
      */
     public static HashedPassword imported(String text) {
+        return imported(text, HashedPassword::of);
+    }
+
+    /** Like {@link #imported}, for a hash that stays in the configuration, so that a slow rehash would gain nothing. */
+    public static HashedPassword importedConfigured(String text) {
+        return imported(text, HashedPassword::ofConfigured);
+    }
+
+    private static HashedPassword imported(String text, Function<String, HashedPassword> rehash) {
         String[] parts = text.split(":", 2);
-        return new HashedPassword(new ImportedPasswordHash(parts[0], parts.length == 2 ? parts[1] : ""));
+        if (parts[0].equals(SCRAM) && parts.length == 2) {
+            String[] keys = parts[1].split(" ", 2);
+            return parse(keys[0], keys.length == 2 ? keys[1] : "");
+        }
+        return new HashedPassword(new ImportedPasswordHash(parts[0], parts.length == 2 ? parts[1] : ""), rehash);
     }
 
     /** Returns the input of {@link #imported}, or null if the password is stored as SCRAM keys. */
     public String importedHash() {
         return imported == null ? null : imported.algorithm() + ":" + imported.base64();
+    }
+
+    /** Returns the algorithm, a colon and the hash, from which {@link #imported} restores this password. */
+    public String exported() {
+        return imported != null ? importedHash() : SCRAM + ":" + sha256() + " " + sha512();
     }
 
     /** Returns the replacement for an imported password that has been verified, otherwise null. */
@@ -113,6 +139,9 @@ public final class HashedPassword {
     }
 
     ScramKeys keys(ScramHash hash) {
+        if (rehashed != null) {
+            return rehashed.keys(hash); // a configured hash is never replaced
+        }
         return switch (hash) {
             case SHA_256 -> sha256;
             case SHA_512 -> sha512;
@@ -151,7 +180,7 @@ public final class HashedPassword {
         byte[] mac = ScramHash.SHA_256.hmac(PROCESS_KEY, password);
         // SCRAM cannot represent a password that SASLprep rejects, so that one keeps its imported hash.
         if (prepared != null && rehashed == null) {
-            HashedPassword replacement = of(prepared);
+            HashedPassword replacement = rehash.apply(prepared);
             replacement.cachedMac = mac;
             rehashed = replacement;
         }

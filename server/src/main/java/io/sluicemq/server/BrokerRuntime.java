@@ -146,6 +146,7 @@ final class BrokerRuntime {
     void attach(EngineRuntime next, Epoch epoch) {
         serving = next;
         settings.setEpoch(epoch);
+        next.declare(effectiveConfig());
         reloader.startLinks(next); // the queues of static bridges must exist before clients publish
     }
 
@@ -171,7 +172,7 @@ final class BrokerRuntime {
     private void openSingleBroker(ServerConfig config) throws DataDirectoryException {
         RecoveredBrokerState store = data == null
                 ? null
-                : JournalLoader.open(data, config.storage(), config.virtualHosts(), config.limits());
+                : JournalLoader.open(data, config);
         serving = new EngineRuntime(store, store == null ? null : SegmentQuarantine.watch(data, store.journal()));
         startEngine(serving, config, this::fail);
         attach(serving, null);

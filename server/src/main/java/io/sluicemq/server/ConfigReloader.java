@@ -49,6 +49,9 @@ final class ConfigReloader {
             throw new IllegalStateException("this broker was started without a configuration file");
         }
         ReloadableConfig.LoadedConfig next = started.source().read();
+        if (runtime.serving().isPresent()) {
+            runtime.settings().checkDeclarations(next.config());
+        }
         List<String> applied = ConfigDiff.keys(current.settings(), next.settings());
         List<String> needRestart = ConfigDiff.keys(started.settings(), next.settings());
         applied.retainAll(ReloadResult.RELOADABLE);
@@ -57,6 +60,7 @@ final class ConfigReloader {
         runtime.node().ifPresent(node -> node.reload(next.cluster(), applied, needRestart));
         // After the node's own settings, which may be what it needs to reach a leader.
         runtime.settings().reload(next, actor, applied, needRestart);
+        runtime.serving().ifPresent(engine -> applied.addAll(engine.declare(runtime.effectiveConfig())));
         reloadLinks(next, applied);
         current = next;
         ReloadResult reload = new ReloadResult(next.source().file(), applied, needRestart.stream().distinct().toList());

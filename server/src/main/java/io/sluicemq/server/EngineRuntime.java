@@ -10,6 +10,8 @@ import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.server.config.DeclaredTopology;
+import io.sluicemq.server.config.SelectorFilters;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.StorageConfigKeys;
 import io.sluicemq.server.data.SegmentQuarantine;
@@ -88,7 +90,7 @@ final class EngineRuntime {
                 .withTransactionTimeoutMillis(config.limits().transactionTimeout().toMillis())
                 .withAddressSettings(config.addressSettings())
                 .withVirtualHostLimits(config.virtualHostLimits())
-                .withFilters(ProtocolFactory::selector);
+                .withFilters(SelectorFilters::parse);
         engine = new BrokerEngine(brokerConfig, loops.all(), store, state -> {
             if (state.kind() == JournalState.Kind.FAILED) {
                 onJournalFailed.accept(state.reason());
@@ -180,6 +182,24 @@ final class EngineRuntime {
         }
         engine.hostLimits(config.hostLimits());
         return engine.virtualHostLimits(config.virtualHostLimits());
+    }
+
+    /**
+     * Creates the missing resources of {@code declarations}. Logs and returns the failures, which must not stop a
+     * broker: operators need it to resolve a conflict, and consumers to empty a full journal.
+     */
+    List<String> declare(ServerConfig config) {
+        List<String> failures = new ArrayList<>();
+        for (DeclaredTopology declared : config.declarations()) {
+            try {
+                await(_ -> operations.declare(declared.resources()), "creating resources")
+                        .forEach(rejection -> failures.add(declared.problem(rejection).toString()));
+            } catch (IllegalStateException e) {
+                failures.add("vhost '" + declared.resources().virtualHost() + "': " + e.getMessage());
+            }
+        }
+        failures.forEach(each -> LogEvent.DECLARATION_NOT_APPLIED.log(LOG, "Declaration not applied: {}", each));
+        return failures.stream().map(each -> "declarations (not applied: " + each + ")").toList();
     }
 
     void drainLinks() {

@@ -85,8 +85,7 @@ final class EpochRunner {
         long startNanos = System.nanoTime();
         runtime.loadDocuments(cluster.documents());
         ServerConfig config = runtime.effectiveConfig();
-        RecoveredBrokerState store = JournalLoader.open(
-                runtime.data(), epoch.disk(), config.storage(), config.virtualHosts(), config.limits());
+        RecoveredBrokerState store = JournalLoader.open(runtime.data(), epoch.disk(), config);
         // Verification ends the epoch before a queue can discard a message that is intact on the other nodes.
         engine = new EngineRuntime(store, SegmentQuarantine.watch(runtime.data(), store.journal(), cluster::verify));
         runtime.startEngine(engine, config, this::fail);

@@ -3,7 +3,6 @@ package io.sluicemq.server;
 import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.MessageFormat;
 import io.sluicemq.api.Protocol;
 import io.sluicemq.api.admin.AdminPublishRequest;
@@ -17,9 +16,8 @@ import io.sluicemq.protocol.common.ProtocolProvider;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.core.CoreProvider;
 import io.sluicemq.protocol.openwire.OpenWireProvider;
-import io.sluicemq.selector.InvalidSelectorException;
-import io.sluicemq.selector.SelectorCompiler;
 import io.sluicemq.server.config.LimitsConfig;
+import io.sluicemq.server.config.SelectorFilters;
 import io.sluicemq.server.config.ServerConfig;
 import java.util.List;
 import java.util.Set;
@@ -51,7 +49,7 @@ final class ProtocolFactory {
                 config.amqp10().windowBytes(),
                 config.amqp10().windowMessages(),
                 config.amqp10().autoCreateQueues(),
-                ProtocolFactory::selector);
+                SelectorFilters::parse);
     }
 
     ProtocolSettings settings() {
@@ -73,14 +71,5 @@ final class ProtocolFactory {
     /** Converts a message published through the admin API to AMQP 0-9-1. */
     static Message toMessage(AdminPublishRequest publication) {
         return Amqp091MessageFormat.message(publication);
-    }
-
-    /** Returns null for a blank selector; throws {@link IllegalArgumentException} for an invalid one. */
-    static MessageFilter selector(String text) {
-        try {
-            return SelectorCompiler.parse(text);
-        } catch (InvalidSelectorException e) {
-            throw new IllegalArgumentException(e.getMessage(), e);
-        }
     }
 }

@@ -8,6 +8,8 @@ import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.server.config.AddressConfigKeys;
+import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.config.DeclaredTopology;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.SettingOverrides;
@@ -146,7 +148,7 @@ final class SharedSettings {
 
     private ServerConfig reloadablePartOf(ServerConfig next) {
         return started.config().withShared(next.virtualHosts(), next.users(), started.config().limits(),
-                next.addressSettings(), next.virtualHostLimits(), next.hostLimits());
+                next.addressSettings(), next.virtualHostLimits(), next.hostLimits(), next.declarations());
     }
 
     // ---- reload
@@ -194,9 +196,31 @@ final class SharedSettings {
             (ReloadResult.RELOADABLE.contains(key) ? applied : needRestart).add(key);
         }
         State rebased = rebase(baseOf(configuration), configuration, applied);
+        try {
+            checkDeclarations(rebased.base());
+        } catch (ConfigException e) {
+            throw new IllegalArgumentException(e.getMessage(), e);
+        }
         runtime.users().replaceConfigured(rebased.base(), actor, () -> store(rebased));
         needRestart.addAll(apply(rebased));
         warnIfDifferent();
+    }
+
+    /** Rejects new declarations that conflict with the topology. An earlier conflict must not prevent all reloads. */
+    void checkDeclarations(ServerConfig next) throws ConfigException {
+        List<ConfigProblem> problems = new ArrayList<>();
+        for (DeclaredTopology declared : next.declarations()) {
+            String host = declared.resources().virtualHost();
+            String type = effectiveConfig().addressSettings().policiesOf(host).defaultQueueType();
+            runtime.requireServing().operations().check(declared.resources(), type).stream()
+                    .filter(rejection -> state.base().declarations().stream()
+                            .noneMatch(old -> old.resources().virtualHost().equals(host)
+                                    && old.locations().containsKey(rejection.spec())))
+                    .forEach(rejection -> problems.add(declared.problem(rejection)));
+        }
+        if (!problems.isEmpty()) {
+            throw new ConfigException(problems);
+        }
     }
 
     private State rebase(ServerConfig base, ObjectNode configuration, List<String> applied) {
@@ -289,6 +313,7 @@ final class SharedSettings {
         change(stored -> {
             stored.virtualHosts().remove(name);
             stored.virtualHostLimits().remove(name);
+            stored.policies().removeIf(policy -> policy.virtualHost().equals(name));
         });
         return true;
     }
@@ -315,7 +340,7 @@ final class SharedSettings {
         if (serving == null) {
             return List.of();
         }
-        if (!before.rules().equals(after.rules()) || !before.topics().equals(after.topics())) {
+        if (!before.equals(after)) {
             serving.await(engine -> engine.addressSettings(after), "applying address settings");
         }
         return serving.applyVirtualHosts(next.effective()).stream()

@@ -55,6 +55,7 @@ record SharedSettingsCommands(BrokerRuntime runtime, AdminSocket.Handler others)
         List<String> applied = new ArrayList<>();
         List<String> needRestart = new ArrayList<>();
         runtime.settings().reconfigure(configuration, request.path("actor").asString(), applied, needRestart);
+        applied.addAll(runtime.requireServing().declare(runtime.effectiveConfig()));
         ObjectNode response = ApiJson.object();
         applied.forEach(response.putArray("applied")::add);
         needRestart.forEach(response.putArray("needRestart")::add);

@@ -197,7 +197,7 @@ class ConfigInspectorTest {
         "anonymous-login: yes please",
         "address-settings: [{max-size-messages: 5}]", "address-settings: [{match: a, address-full-policy: explode}]",
         "address-settings: [{match: a, max-size-bytes: 10 bananas}]", "listeners: {a: {tls: {key: x}}}",
-        "users: [{name: a}]",
+        "users: [{password: a}]",
         "storage: {sync: sometimes}", "address-settings: [{match: a, resume-threshold: 80}]"
     })
     void shouldRejectInvalidConfigsInSchema(String yaml) throws Exception {

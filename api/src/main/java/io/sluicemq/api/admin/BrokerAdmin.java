@@ -93,6 +93,20 @@ public interface BrokerAdmin {
 
     // ---- actions
 
+    /**
+     * Returns the declarations that are invalid or conflict with existing resources. A missing virtual host counts as
+     * empty. Runs on the calling thread.
+     *
+     * @param defaultQueueType the virtual host's default at the time of {@link #declare}
+     */
+    List<Declarations.Rejection> check(Declarations declarations, String defaultQueueType);
+
+    /**
+     * Creates the missing resources, without checking permissions, and returns the rejected declarations. Nothing is
+     * changed or deleted, and no binding is added to a rejected queue or exchange. Validates on the calling thread.
+     */
+    CompletableFuture<List<Declarations.Rejection>> declare(Declarations declarations);
+
     CompletableFuture<QueueStatus> declareQueue(AdminCaller caller, String virtualHost, QueueSpec spec);
 
     /** Deletes a queue; the result is the number of messages deleted with it. */

@@ -37,7 +37,9 @@ public final class OptionType<T> {
         HOST_PORT,
         /** One of {@link Syntax#words}. */
         WORD,
-        LIST
+        LIST,
+        /** A map with arbitrary keys and typed values. */
+        TABLE
     }
 
     /**
@@ -184,6 +186,11 @@ public final class OptionType<T> {
                 values -> values.stream().allMatch(element.valid),
                 null,
                 element);
+    }
+
+    /** Returns a type for a map, whose text form the caller defines. */
+    public static <M> OptionType<M> table(String description, Parser<M> parser, Function<M, String> formatter) {
+        return new OptionType<>(Kind.TABLE, description, parser, formatter, ANY, null, null);
     }
 
     /** Returns a type for a {@link #SIZE} up to {@code total}, or a percentage of it such as {@code 40%}. */
@@ -440,7 +447,7 @@ public final class OptionType<T> {
 
     /** Parses a value. An empty exception message is replaced by the type's description. */
     @FunctionalInterface
-    private interface Parser<T> {
+    public interface Parser<T> {
         T parse(String text) throws InvalidOptionValueException;
     }
 }

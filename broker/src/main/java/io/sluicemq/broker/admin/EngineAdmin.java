@@ -2,6 +2,7 @@ package io.sluicemq.broker.admin;
 
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.RemovalReason;
 import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.TopologyOperations.ExchangeSpec;
@@ -19,6 +20,7 @@ import io.sluicemq.api.admin.BrokerOverview;
 import io.sluicemq.api.admin.BrokerOverview.LoopView;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.ConsumerView;
+import io.sluicemq.api.admin.Declarations;
 import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.MessageMoveResult;
@@ -47,6 +49,7 @@ import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.session.SessionRegistry;
+import io.sluicemq.broker.vhost.DeclarationPlan;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -58,6 +61,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 
 /**
  * Implements the admin API. Immutable; may be called from any thread. Topology is read from the published routing
@@ -69,12 +73,14 @@ public final class EngineAdmin implements BrokerAdmin {
     private final Map<String, VirtualHost> hosts;
     private final LoopContext[] contexts;
     private final Quota topologyMemory;
+    private final Function<String, MessageFilter> filters;
     private final AdminActions actions;
     private final AddressStateCollector addresses;
 
     public EngineAdmin(
             Broker engine, Map<String, VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions,
-            AdminMessageFactory messageFactory, Quota topologyMemory) {
+            AdminMessageFactory messageFactory, Quota topologyMemory, Function<String, MessageFilter> filters) {
+        this.filters = filters;
         this.sessions = sessions;
         this.hosts = hosts;
         this.contexts = contexts;
@@ -356,6 +362,18 @@ public final class EngineAdmin implements BrokerAdmin {
     }
 
     // ---- actions
+
+    @Override
+    public List<Declarations.Rejection> check(Declarations declarations, String defaultQueueType) {
+        return new DeclarationPlan(declarations, hosts.get(declarations.virtualHost()), defaultQueueType, filters)
+                .rejections();
+    }
+
+    @Override
+    public CompletableFuture<List<Declarations.Rejection>> declare(Declarations declarations) {
+        VirtualHost host = host(declarations.virtualHost());
+        return new DeclarationPlan(declarations, host, host.policies().defaultQueueType(), filters).apply();
+    }
 
     @Override
     public CompletableFuture<QueueStatus> declareQueue(AdminCaller actor, String virtualHost, QueueSpec spec) {

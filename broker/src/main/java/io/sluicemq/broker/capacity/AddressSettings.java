@@ -148,6 +148,7 @@ public final class AddressSettings {
 
     private final List<Rule> rules;
     private final SlowConsumerTopicRules topics;
+    private final Map<String, VirtualHostPolicies> policies;
     /** Most specific first. */
     private final List<Entry> bySpecificity = new ArrayList<>();
 
@@ -183,11 +184,17 @@ public final class AddressSettings {
         this(rules, SlowConsumerTopicRules.NONE);
     }
 
+    public AddressSettings(List<Rule> rules, SlowConsumerTopicRules topics) {
+        this(rules, topics, Map.of());
+    }
+
     /**
      * @param topics the fallback for queues whose name matches no slow-consumer settings
+     * @param policies by virtual host
      * @throws IllegalArgumentException if a pattern is invalid or duplicated
      */
-    public AddressSettings(List<Rule> rules, SlowConsumerTopicRules topics) {
+    public AddressSettings(List<Rule> rules, SlowConsumerTopicRules topics, Map<String, VirtualHostPolicies> policies) {
+        this.policies = Map.copyOf(policies);
         this.rules = List.copyOf(rules);
         this.topics = topics;
         this.deadLetterQueues = rules.stream()
@@ -223,6 +230,10 @@ public final class AddressSettings {
 
     public List<Rule> rules() {
         return rules;
+    }
+
+    public VirtualHostPolicies policiesOf(String virtualHost) {
+        return policies.getOrDefault(virtualHost, VirtualHostPolicies.NONE);
     }
 
     /** Returns the merged limits of a queue that is not a subscription. Names may contain empty words. */
@@ -473,7 +484,7 @@ public final class AddressSettings {
     @Override
     public boolean equals(Object other) {
         return other instanceof AddressSettings settings && rules.equals(settings.rules)
-                && topics.equals(settings.topics);
+                && topics.equals(settings.topics) && policies.equals(settings.policies);
     }
 
     @Override

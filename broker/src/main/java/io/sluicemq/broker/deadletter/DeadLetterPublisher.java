@@ -315,7 +315,7 @@ public final class DeadLetterPublisher {
             message.published(context.loop.currentTimeMillis());
             for (int i = 0; i < route.size(); i++) {
                 QueueProxy target = route.targets()[i];
-                if (promised != null && target.queue().options().rejectsOverflow()) {
+                if (promised != null) {
                     target.enqueuePromised(context, message, position, share, reserved[i]);
                 } else {
                     target.enqueue(context, message, position, share, reserved[i], null, null);

@@ -317,7 +317,7 @@ public final class BrokerEngine implements LinkBroker {
 
     /** Returns the admin interface of this broker. */
     public BrokerAdmin operations(AdminMessageFactory messageFactory) {
-        return new EngineAdmin(this, hosts, contexts, sessions, messageFactory, topologyMemory);
+        return new EngineAdmin(this, hosts, contexts, sessions, messageFactory, topologyMemory, config.filters());
     }
 
     /**

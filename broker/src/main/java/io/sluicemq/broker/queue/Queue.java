@@ -5,7 +5,6 @@ import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.DeliveryConstraint;
 import io.sluicemq.api.Message;
@@ -19,6 +18,7 @@ import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressLimits;
+import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.SlowConsumerSettings;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
@@ -69,6 +69,7 @@ import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionKind;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
@@ -209,15 +210,29 @@ public final class Queue implements QueueContext {
         return effectiveOptions.get();
     }
 
-    /** Applies dead-letter address settings. Call on the queue's loop, or before the queue is routable. */
-    public void deadLetterSettings(DeadLetterSettings settings) {
-        effectiveOptions.publish(options.withDefaults(settings));
+    /** Applies policies, dead-letter settings and the consumer timeout. Call before the queue is routable. */
+    public void configure(AddressSettings settings) {
+        Map<String, Object> arguments = settings.policiesOf(virtualHost).argumentsOf(spec);
+        effectiveOptions.publish(
+                options.withArguments(spec, arguments).withDefaults(settings.deadLetterSettingsOf(spec)));
+        overflow.configure(options());
+        expiry.configure(options());
         redeliveries.reschedule();
+        consumerTimeouts.configure(arguments, settings.consumerTimeoutMillisOf(spec));
     }
 
-    /** Applies the address setting, in milliseconds. Call on the queue's loop, or before the queue is routable. */
-    public void consumerTimeout(long millis) {
-        consumerTimeouts.configure(spec.arguments(), millis);
+    /** Like {@link #configure}, for a started queue. Its messages keep their expiry times. */
+    public void reconfigure(AddressSettings settings) {
+        loop.assertCurrent();
+        long expiresMillis = options().expiresMillis();
+        configure(settings);
+        if (!removed) {
+            if (options().expiresMillis() != expiresMillis) {
+                markUsed();
+            }
+            overflow.dropOverflow();
+            overflow.onLengthChanged();
+        }
     }
 
     @Override

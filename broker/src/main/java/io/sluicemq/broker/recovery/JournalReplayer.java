@@ -2,6 +2,7 @@ package io.sluicemq.broker.recovery;
 
 import io.sluicemq.api.DuplicateId;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.DuplicateIdStore;
@@ -44,9 +45,19 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private final Map<Long, LinkRecord.Mark> marks = new TreeMap<>();
     private final Map<Long, XaRecord.Branch> branches = new TreeMap<>();
     private DuplicateIdStore duplicateIds = new DuplicateIdStore(Runtime.getRuntime().maxMemory());
+    private final AddressSettings settings;
     private long highestQueueId;
     /** The checkpoint's position, or 0 if there is none. */
     private long checkpoint;
+
+    public JournalReplayer() {
+        this(AddressSettings.NONE);
+    }
+
+    /** @param settings supply the message TTL of policies, which the journal does not record */
+    JournalReplayer(AddressSettings settings) {
+        this.settings = settings;
+    }
 
     @Override
     public void checkpoint(long position, ByteBuffer chunk) {
@@ -296,7 +307,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
         }
     }
 
-    private static RecoveredQueue queue(TopologyRecord.QueueDeclared declared) throws MalformedRecordException {
+    private RecoveredQueue queue(TopologyRecord.QueueDeclared declared) throws MalformedRecordException {
         QueueSpec spec = new QueueSpec(
                 declared.name(), true, declared.exclusive(), declared.autoDelete(),
                 declared.arguments());
@@ -304,7 +315,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
             QueueOptions options = QueueOptions.parse(spec, declared.host(), RecoveredQueue.NO_FILTER_YET);
             return new RecoveredQueue(
                     declared.host(), declared.id(), spec, declared.declaredBy(), options,
-                    new RecoveredMessages(options));
+                    new RecoveredMessages(options.withArguments(spec, settings.policiesOf(declared.host()).argumentsOf(spec))));
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             throw new MalformedRecordException("queue '" + declared.name() + "' has invalid arguments: " + e.error());
         }

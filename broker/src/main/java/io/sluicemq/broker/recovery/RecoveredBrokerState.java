@@ -1,5 +1,6 @@
 package io.sluicemq.broker.recovery;
 
+import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalOptions;
@@ -39,7 +40,14 @@ public final class RecoveredBrokerState implements AutoCloseable {
     /** Recovers the state, using the given ID if the journal has to be created. */
     public static RecoveredBrokerState open(
             Disk disk, JournalOptions options, JournalWorkerScheduler workers, UUID newId) throws IOException {
-        JournalReplayer recovery = new JournalReplayer();
+        return open(disk, options, workers, newId, AddressSettings.NONE);
+    }
+
+    /** Recovers the state of a broker whose policies can set a message TTL. */
+    public static RecoveredBrokerState open(
+            Disk disk, JournalOptions options, JournalWorkerScheduler workers, UUID newId, AddressSettings settings)
+            throws IOException {
+        JournalReplayer recovery = new JournalReplayer(settings);
         try {
             Journal journal = Journal.open(disk, options, workers, recovery, newId);
             return new RecoveredBrokerState(journal, recovery);

@@ -16,10 +16,14 @@ public final class Exchange<Q> {
     /** The bindings with a {@link BindingFilter}; null until there is one. */
     private final BindingIndex<FilteredTarget<Q>> filtered;
 
+    /** The declared alternate exchange, or else that of a policy; null if there is none. */
+    private final String alternate;
+
     private final Object stamp = new Object();
 
     private Exchange(ExchangeSpec spec, HashSet<Binding> bindings, int exchangeBindings, BindingIndex<Q> index,
-            BindingIndex<FilteredTarget<Q>> filtered) {
+            BindingIndex<FilteredTarget<Q>> filtered, String alternate) {
+        this.alternate = alternate;
         this.spec = spec;
         this.bindings = bindings;
         this.exchangeBindings = exchangeBindings;
@@ -28,7 +32,15 @@ public final class Exchange<Q> {
     }
 
     static <Q> Exchange<Q> of(ExchangeSpec spec) {
-        return new Exchange<>(spec, HashSet.empty(), 0, spec.type().emptyIndex(), null);
+        return new Exchange<>(spec, HashSet.empty(), 0, spec.type().emptyIndex(), null, spec.alternate());
+    }
+
+    Exchange<Q> withAlternate(String other) {
+        return new Exchange<>(spec, bindings, exchangeBindings, index, filtered, other);
+    }
+
+    String alternate() {
+        return alternate;
     }
 
     public String name() {
@@ -74,21 +86,21 @@ public final class Exchange<Q> {
         if (binding.isFiltered()) {
             BindingIndex<FilteredTarget<Q>> before = filtered == null ? spec.type().emptyIndex() : filtered;
             return new Exchange<>(spec, bindings.add(binding), exchangeBindings, index,
-                    before.with(binding, new FilteredTarget<>(queue, binding)));
+                    before.with(binding, new FilteredTarget<>(queue, binding)), alternate);
         }
         int more = binding.kind() == Binding.Kind.EXCHANGE ? 1 : 0;
         return new Exchange<>(
-                spec, bindings.add(binding), exchangeBindings + more, index.with(binding, queue), filtered);
+                spec, bindings.add(binding), exchangeBindings + more, index.with(binding, queue), filtered, alternate);
     }
 
     Exchange<Q> without(Binding binding, Q queue) {
         if (binding.isFiltered()) {
             return new Exchange<>(spec, bindings.remove(binding), exchangeBindings, index,
-                    filtered.without(binding, new FilteredTarget<>(queue, binding)));
+                    filtered.without(binding, new FilteredTarget<>(queue, binding)), alternate);
         }
         int fewer = binding.kind() == Binding.Kind.EXCHANGE ? 1 : 0;
         return new Exchange<>(
-                spec, bindings.remove(binding), exchangeBindings - fewer, index.without(binding, queue), filtered);
+                spec, bindings.remove(binding), exchangeBindings - fewer, index.without(binding, queue), filtered, alternate);
     }
 
     /** Adds the destinations matching any of the keys to {@code out}; returns whether any matched. */
@@ -108,7 +120,7 @@ public final class Exchange<Q> {
 
     /** See {@link RoutingTable#routeStamp}. Not valid for the default exchange. */
     Object stamp() {
-        return spec.type() == ExchangeType.HEADERS || spec.alternate() != null || exchangeBindings > 0 ? null : stamp;
+        return spec.type() == ExchangeType.HEADERS || alternate != null || exchangeBindings > 0 ? null : stamp;
     }
 
     @Override

@@ -3,6 +3,7 @@ package io.sluicemq.broker.routing;
 import io.vavr.collection.HashMap;
 import io.vavr.collection.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 
 /**
@@ -162,8 +163,8 @@ public final class RoutingTable<Q> {
             if (at.isDefault()) {
                 // Reachable only as an alternate exchange.
                 routeByName(routingKey, extraKeys, out);
-            } else if (!at.match(routingKey, extraKeys, headers, out) && at.spec().alternate() != null) {
-                out.reach(at.spec().alternate());
+            } else if (!at.match(routingKey, extraKeys, headers, out) && at.alternate() != null) {
+                out.reach(at.alternate());
             }
             for (String name = out.pollExchange(); name != null; name = out.pollExchange()) {
                 Exchange<Q> next = exchange(name);
@@ -198,6 +199,15 @@ public final class RoutingTable<Q> {
      */
     public Object routeStamp(Exchange<Q> exchange) {
         return exchange.isDefault() ? queuesStamp : exchange.stamp();
+    }
+
+    /** Gives an exchange an alternate exchange, or null for none, unless it was declared with one. */
+    public RoutingTable<Q> withDefaultAlternate(String name, String alternate) {
+        Exchange<Q> exchange = exchange(name);
+        return exchange.spec().alternate() != null || Objects.equals(exchange.alternate(), alternate)
+                ? this
+                : new RoutingTable<>(exchanges.put(name, exchange.withAlternate(alternate)), queues, toQueues,
+                        toExchanges, queuesStamp);
     }
 
     /** Declares an exchange. Idempotent; rejects the default exchange and conflicting redeclarations. */

@@ -393,7 +393,7 @@ public final class ServerSession
                 || rejectIf(ArgumentValidator.QUEUE.check(queue.name(), host.name(), queue.arguments()), callback)) {
             return;
         }
-        declareAuthorized(queue, bound, callback);
+        declareAuthorized(host.policies().withDefaultType(queue, addresses().queueSpec(queue.name())), bound, callback);
     }
 
     private void declareAuthorized(QueueSpec queue, TopologyWriter.InitialBinding bound,

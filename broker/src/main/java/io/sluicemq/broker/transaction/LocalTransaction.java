@@ -524,10 +524,8 @@ public final class LocalTransaction implements Transaction {
             rejected = true;
             ids.release(false);
             for (Map.Entry<QueueProxy, QueueBatch> each : batches.entrySet()) {
-                if (each.getKey().queue().options().rejectsOverflow()) {
-                    List<CommittedMessage> messages = each.getValue().messages();
-                    each.getKey().run(here.loop, () -> each.getKey().queue().withdraw(messages));
-                }
+                List<CommittedMessage> messages = each.getValue().messages();
+                each.getKey().run(here.loop, () -> each.getKey().queue().withdraw(messages));
             }
             request.release(here.loop, null);
             request.buffer.discard();

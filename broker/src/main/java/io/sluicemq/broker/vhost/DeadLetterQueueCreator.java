@@ -5,15 +5,11 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.DeadLetterSettings;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.TopologyOperations.QueueStatus;
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
-import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -22,12 +18,11 @@ import org.slf4j.LoggerFactory;
 
 /** Creates the dead-letter and expiry queues that address settings name, once a queue needs them. */
 @LoopOwned
-final class DeadLetterQueueCreator implements QueueOwner {
+final class DeadLetterQueueCreator {
 
     private static final Map<String, Object> ARGUMENTS = Map.of("x-max-priority", 9, QueueSpec.AUTO_CREATED, true);
     private static final Logger LOG = LoggerFactory.getLogger(DeadLetterQueueCreator.class);
 
-    private final UserPrincipal principal = UserPrincipal.named("(broker)", UserAccess.ALL);
     private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.MINUTES.toNanos(1));
     private final VirtualHost host;
 
@@ -52,8 +47,8 @@ final class DeadLetterQueueCreator implements QueueOwner {
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             throw new IllegalStateException("invalid dead-letter queue arguments", e);
         }
-        Loop loop = context().loop;
-        host.topology().declareQueue(this, spec, options, null, new CrossLoopCallback<>(loop, new Callback<>() {
+        Loop loop = host.home().loop;
+        host.topology().declareQueue(new BrokerQueueOwner(host, "address-settings"), spec, options, null, new CrossLoopCallback<>(loop, new Callback<>() {
             @Override
             public void onSuccess(QueueStatus status) {}
 
@@ -66,30 +61,5 @@ final class DeadLetterQueueCreator implements QueueOwner {
                 }
             }
         }));
-    }
-
-    @Override
-    public UserPrincipal principal() {
-        return principal;
-    }
-
-    @Override
-    public LoopContext context() {
-        return host.home();
-    }
-
-    @Override
-    public void addOwnedQueue(QueueProxy queue) {
-        throw new IllegalStateException("a dead-letter queue has no owner");
-    }
-
-    @Override
-    public void removeOwnedQueue(QueueProxy queue) {
-        throw new IllegalStateException("a dead-letter queue has no owner");
-    }
-
-    @Override
-    public String toString() {
-        return "address-settings";
     }
 }

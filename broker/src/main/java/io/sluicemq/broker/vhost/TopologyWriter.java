@@ -28,11 +28,11 @@ import io.sluicemq.broker.routing.ExchangeType;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.routing.RoutingTable;
-import io.sluicemq.broker.routing.RoutingTableUpdateError;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Supplier;
 
 /**
@@ -90,33 +90,12 @@ public final class TopologyWriter {
     // ---- exchanges and bindings
 
     public void declareExchange(QueueOwner session, ExchangeSpec spec, CrossLoopCallback<Void> response) {
-        ExchangeType type = ExchangeType.fromLabel(spec.type());
-        if (type == null) {
-            response.failed(home.loop, new BrokerError.UnknownExchangeType(spec.name(), spec.type()));
+        BrokerError invalid = TopologyErrors.check(spec, host.name());
+        if (invalid != null) {
+            response.failed(home.loop, invalid);
             return;
         }
-        Object alternate = spec.arguments().get(ALTERNATE);
-        if (alternate != null && !(alternate instanceof CharSequence)) {
-            response.failed(
-                    home.loop,
-                    new BrokerError.InvalidArgument(
-                            Kind.EXCHANGE,
-                            spec.name(),
-                            host.name(),
-                            ALTERNATE,
-                            "expected a string, got '" + alternate + "'"));
-            return;
-        }
-        RoutingTable<QueueProxy> before = published.get();
-        RoutingTableUpdateResult<QueueProxy> outcome = before
-                .declareExchange(new io.sluicemq.broker.routing.ExchangeSpec(
-                        spec.name(),
-                        type,
-                        spec.durable(),
-                        spec.autoDelete(),
-                        spec.internal(),
-                        alternate == null ? null : alternate.toString(),
-                        RoutingArguments.of(spec.arguments())));
+        RoutingTableUpdateResult<QueueProxy> outcome = published.get().declareExchange(routingSpec(spec));
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
             long bytes = HeapSizeEstimator.ofExchange(applied.table().exchange(spec.name()).spec());
             if (!charge(session, bytes, spec.name(), response)) {
@@ -125,6 +104,9 @@ public final class TopologyWriter {
             home.counters.exchanges++;
             host.updateExchangeAccount(spec.name());
             host.topologyListeners().forEach(listener -> listener.onExchangeChanged(spec.name(), true));
+            outcome = new RoutingTableUpdateResult.Applied<>(
+                    applied.table().withDefaultAlternate(spec.name(), host.policies().alternateOf(spec.name())),
+                    List.of(), List.of());
         }
         TopologyRecord record = spec.durable()
                 ? new TopologyRecord.ExchangeDeclared(
@@ -132,6 +114,13 @@ public final class TopologyWriter {
                         spec.arguments())
                 : null;
         apply(outcome, record, CompletionParticipant.Command.DECLARE, Kind.EXCHANGE, spec.name(), response);
+    }
+
+    /** Converts a valid declaration. */
+    static io.sluicemq.broker.routing.ExchangeSpec routingSpec(ExchangeSpec spec) {
+        return new io.sluicemq.broker.routing.ExchangeSpec(
+                spec.name(), ExchangeType.fromLabel(spec.type()), spec.durable(), spec.autoDelete(), spec.internal(),
+                Objects.toString(spec.arguments().get(ALTERNATE), null), RoutingArguments.of(spec.arguments()));
     }
 
     public void deleteExchange(String name, boolean ifUnused, CrossLoopCallback<Void> response) {
@@ -242,7 +231,7 @@ public final class TopologyWriter {
                 respond(command, removal || added != null, response, null);
             }
             case RoutingTableUpdateResult.Rejected<QueueProxy> refused ->
-                response.failed(home.loop, error(refused.reason(), kind, name));
+                response.failed(home.loop, TopologyErrors.of(refused.reason(), kind, name, host.name()));
         }
     }
 
@@ -310,47 +299,6 @@ public final class TopologyWriter {
 
     private void append(TopologyRecord record) {
         home.journal().append(record);
-    }
-
-    private BrokerError error(RoutingTableUpdateError reason, Kind kind, String name) {
-        return switch (reason) {
-            case RoutingTableUpdateError.NoSuchExchange missing -> host.noExchange(missing.name());
-            case RoutingTableUpdateError.NoSuchQueue missing -> host.noQueue(missing.name());
-            case RoutingTableUpdateError.DefaultExchange refused ->
-                new BrokerError.NotAllowed(
-                        Kind.EXCHANGE, "", host.name(), "operation not permitted on the default exchange");
-            case RoutingTableUpdateError.Predeclared predeclared ->
-                new BrokerError.NotAllowed(
-                        Kind.EXCHANGE,
-                        predeclared.name(),
-                        host.name(),
-                        "exchange '" + predeclared.name() + "' in vhost '" + host.name()
-                                + "' is predeclared and cannot be deleted");
-            case RoutingTableUpdateError.InUse used -> new BrokerError.InUse(Kind.EXCHANGE, used.name(), host.name());
-            case RoutingTableUpdateError.Inequivalent mismatch ->
-                new BrokerError.Inequivalent(
-                        Kind.EXCHANGE,
-                        mismatch.name(),
-                        host.name(),
-                        mismatch.property(),
-                        describe(mismatch, mismatch.requested(), mismatch.current()),
-                        describe(mismatch, mismatch.current(), mismatch.requested()));
-            case RoutingTableUpdateError.InvalidArgument invalid ->
-                new BrokerError.InvalidArgument(
-                        kind,
-                        name,
-                        host.name(),
-                        invalid.argument(),
-                        "expected " + invalid.expected() + ", got '" + invalid.value() + "'");
-            case RoutingTableUpdateError.QueueNameTaken taken ->
-                throw new IllegalStateException("queue '" + taken.name() + "' was declared twice");
-        };
-    }
-
-    private static String describe(RoutingTableUpdateError.Inequivalent mismatch, Object value, Object other) {
-        return mismatch.property().equals(ALTERNATE)
-                ? QueueRedeclarationCheck.describe(value, other)
-                : "'" + value + "'";
     }
 
     // ---- queues
@@ -465,8 +413,7 @@ public final class TopologyWriter {
         Queue queue = new Queue(
                 spec, options, host.name(), owned ? session : null, context.loop, host.effects(context.loop.index()),
                 host.newAccount(spec, context.loop));
-        queue.deadLetterSettings(host.deadLetterSettings(spec));
-        queue.consumerTimeout(host.consumerTimeoutMillis(spec));
+        queue.configure(host.settings());
         TopologyRecord record = null;
         if (home.journal() != null && options.durable() && !owned) {
             queue.enableJournaling(host.newQueueId());
@@ -581,6 +528,7 @@ public final class TopologyWriter {
                 budget.restore(HeapSizeEstimator.ofExchange(table.exchange(each.name()).spec()));
             }
         }
+        table = host.withPolicies(table);
         List<QueueProxy> restored = new ArrayList<>();
         for (RecoveredQueue each : recovered.queues()) {
             QueueProxy proxy = recreate(each);
@@ -639,8 +587,7 @@ public final class TopologyWriter {
                 each.spec(), each.optionsWith(host.filters()), host.name(), null, context.loop,
                 host.effects(context.loop.index()),
                 host.newAccount(each.spec(), context.loop));
-        queue.deadLetterSettings(host.deadLetterSettings(each.spec()));
-        queue.consumerTimeout(host.consumerTimeoutMillis(each.spec()));
+        queue.configure(host.settings());
         queue.enableJournaling(each.id());
         return new QueueProxy(queue, context, each.declaredBy());
     }

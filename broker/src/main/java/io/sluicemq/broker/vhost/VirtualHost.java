@@ -20,6 +20,7 @@ import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.DeferralQueue;
 import io.sluicemq.broker.capacity.TopicAccountRegistry;
+import io.sluicemq.broker.capacity.VirtualHostPolicies;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -116,6 +117,7 @@ public final class VirtualHost implements RoutingView {
                         ? null
                         : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, name, null, home.loop, ownLimits));
         this.settings = new SnapshotRef<>(config.addressSettings());
+        table.publish(withPolicies(table.get()));
         this.topicAccounts = new TopicAccountRegistry(config.addressSettings(),
                 (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, topic, null, home.loop, limits));
         this.queueLimits = new InheritedQueueLimits(config.addressSettings(), table.get());
@@ -363,8 +365,21 @@ public final class VirtualHost implements RoutingView {
         });
     }
 
-    long consumerTimeoutMillis(QueueSpec queue) {
-        return settings.get().consumerTimeoutMillisOf(queue);
+    AddressSettings settings() {
+        return settings.get();
+    }
+
+    public VirtualHostPolicies policies() {
+        return settings.get().policiesOf(name);
+    }
+
+    /** Returns the table with the alternate exchanges of the current policies. */
+    RoutingTable<QueueProxy> withPolicies(RoutingTable<QueueProxy> routes) {
+        RoutingTable<QueueProxy> next = routes;
+        for (Exchange<QueueProxy> exchange : routes.exchanges()) {
+            next = next.withDefaultAlternate(exchange.name(), policies().alternateOf(exchange.name()));
+        }
+        return next;
     }
 
     DeadLetterSettings deadLetterSettings(QueueSpec queue) {
@@ -415,7 +430,17 @@ public final class VirtualHost implements RoutingView {
      * @param applied one future per loop, completed when that loop's queues are updated
      */
     public void addressSettings(AddressSettings next, List<CompletableFuture<Void>> applied) {
+        AddressSettings before = settings.get();
         settings.publish(next);
+        if (before.rules().equals(next.rules()) && before.topics().equals(next.topics())
+                && before.policiesOf(name).equals(policies())) {
+            applied.forEach(each -> each.complete(null)); // only other tenants' policies have changed
+            return;
+        }
+        if (!before.policiesOf(name).equals(policies())) {
+            table.publish(withPolicies(table.get()));
+            routesChanged();
+        }
         topicAccounts.settings(next);
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
         exchangeAccounts.get().keySet().forEach(this::updateExchangeAccount); // includes deleted exchanges
@@ -428,8 +453,7 @@ public final class VirtualHost implements RoutingView {
             Queue queue = proxy.queue();
             AddressLimits limits = queueLimits.limitsOf(queue.spec());
             proxy.run(home.loop, () -> {
-                queue.deadLetterSettings(next.deadLetterSettingsOf(queue.spec()));
-                queue.consumerTimeout(next.consumerTimeoutMillisOf(queue.spec()));
+                queue.reconfigure(next);
                 queue.limits(limits);
             });
         }

@@ -69,6 +69,11 @@ public final class ApiException extends RuntimeException {
         }
     }
 
+    /** Returns the text with which the API reports an error. */
+    public static String describe(BrokerError error) {
+        return of(error).getMessage();
+    }
+
     static ApiException of(BrokerError error) {
         return switch (error) {
             case BrokerError.NotFound e ->

@@ -173,7 +173,7 @@ final class BrokerHttpRoutes {
                 : Stream.of(call.text("tags", String.join(",", before.tags())).split(",", -1));
         VirtualHostMetadata metadata = new VirtualHostMetadata(
                 call.text("description", before.description()),
-                tags.map(String::strip).filter(tag -> !tag.isEmpty()).toList());
+                tags.map(String::strip).filter(tag -> !tag.isEmpty()).toList(), before.defaultQueueType());
         return ApiResponse.of(ApiException.call(() -> server.putVirtualHost(call.actor(), name, metadata)) ? 201 : 204);
     }
 

@@ -92,6 +92,7 @@ public final class ConfigSchemaWriter {
             case DURATION -> any.add(JSON.createObjectNode().put("const", 0)).add(matching(DURATION));
             case PERCENT -> any.add(matching(PERCENT));
             case WORD -> any.add(words(form.words()));
+            case TABLE -> any.add(typed("object"));
             case LIST -> {
                 ObjectNode list = typed("array");
                 list.putObject("items").putArray("type").add("string").add("number").add("boolean");

@@ -1,5 +1,6 @@
 package io.sluicemq.server.config;
 
+import io.sluicemq.api.admin.Policy;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.base.option.ConfigLocation;
@@ -11,6 +12,7 @@ import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.config.VirtualHostQuotas;
+import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.transport.TlsServerContext;
 import java.nio.file.Path;
@@ -29,7 +31,7 @@ import java.util.Set;
  * @param data the data directory, or null for an in-memory broker
  * @param listeners at least one
  * @param virtualHosts at least one, without duplicates
- * @param users users with plain-text passwords in the configuration; names are unique
+ * @param users the users in the configuration; names are unique
  * @param usersFile the file of stored users, or null
  * @param virtualHostLimits size and message limits of the virtual hosts that have any
  * @param hostLimits connection, queue and message size limits of the virtual hosts that have any
@@ -50,7 +52,8 @@ public record ServerConfig(
         HttpConfig http,
         AddressSettings addressSettings,
         Map<String, AddressLimits> virtualHostLimits,
-        Map<String, VirtualHostQuotas> hostLimits) {
+        Map<String, VirtualHostQuotas> hostLimits,
+        List<DeclaredTopology> declarations) {
 
     /** The default user: loopback only, and present only while no other user is defined. */
     public static final UserConfig GUEST =
@@ -82,9 +85,15 @@ public record ServerConfig(
 
     /** Returns a copy with the settings that can change at run time or that a cluster replicates. */
     public ServerConfig withShared(List<String> hosts, List<UserConfig> configuredUsers, LimitsConfig sharedLimits,
-            AddressSettings addresses, Map<String, AddressLimits> sizes, Map<String, VirtualHostQuotas> quotas) {
+            AddressSettings addresses, Map<String, AddressLimits> sizes, Map<String, VirtualHostQuotas> quotas,
+            List<DeclaredTopology> declared) {
         return new ServerConfig(data, ioThreads, maxReadDelay, anonymousLogin, listeners, hosts, configuredUsers,
-                usersFile, usersFileRequired, sharedLimits, storage, amqp10, http, addresses, sizes, quotas);
+                usersFile, usersFileRequired, sharedLimits, storage, amqp10, http, addresses, sizes, quotas, declared);
+    }
+
+    /** The policies in {@code declarations}. */
+    public List<Policy> policies() {
+        return declarations.stream().flatMap(each -> each.policies().stream()).toList();
     }
 
     private static ServerConfig assemble(ConfigValues settings, List<ConfigProblem> problems) {
@@ -112,7 +121,8 @@ public record ServerConfig(
                         problems),
                 AddressSettingsReader.virtualHosts(
                         settings.list(VhostConfigKeys.VIRTUAL_HOST_LIMITS), virtualHosts, problems),
-                AddressSettingsReader.hostLimits(settings.list(VhostConfigKeys.VIRTUAL_HOST_LIMITS)));
+                AddressSettingsReader.hostLimits(settings.list(VhostConfigKeys.VIRTUAL_HOST_LIMITS)),
+                DeclarationReader.read(settings, virtualHosts, problems));
     }
 
     private static StorageConfig storage(ConfigValues section, LimitsConfig limits, List<ConfigProblem> problems) {
@@ -219,20 +229,45 @@ public record ServerConfig(
                                     + hint));
                 }
             }
-            // A missing name or password was already reported by the YAML reader.
-            if (name.isPresent() && password.isPresent()) {
+            HashedPassword hash = passwordHash(section, problems);
+            // A missing name was already reported by the YAML reader.
+            if (name.isPresent() && (password.isPresent() || hash != null)) {
                 users.add(new UserConfig(
                         name.get(),
-                        password.get(),
+                        password.orElse(null),
                         allowed.map(Set::copyOf).orElse(null),
                         section.get(UserConfigKeys.USER_LOOPBACK_ONLY),
                         section.find(UserConfigKeys.USER_ROLE),
                         permissions(section, name.get(), virtualHosts, problems),
                         PermissionsReader.limits(section),
-                        section.get(UserConfigKeys.USER_LINK)));
+                        section.get(UserConfigKeys.USER_LINK),
+                        hash));
             }
         }
         return users;
+    }
+
+    /** Returns null if the user has no valid {@code password-hash}. */
+    private static HashedPassword passwordHash(ConfigValues user, List<ConfigProblem> problems) {
+        String key = UserConfigKeys.USERS.key();
+        String subject = "user " + user.find(UserConfigKeys.USER_NAME).orElse("");
+        if (user.has(UserConfigKeys.USER_PASSWORD) == user.has(UserConfigKeys.USER_PASSWORD_HASH)) {
+            // An invalid password is unset, and has been reported.
+            if (problems.stream().noneMatch(each -> each.key().matches("users\\[\\d+]\\.password.*"))) {
+                problems.add(ConfigProblem.of(user.location(), key,
+                        subject + " needs either 'password' or 'password-hash'"));
+            }
+            return null;
+        }
+        try {
+            return user.find(UserConfigKeys.USER_PASSWORD_HASH)
+                    .map(hash -> HashedPassword.importedConfigured(user.get(UserConfigKeys.USER_HASHING_ALGORITHM) + ":" + hash))
+                    .orElse(null);
+        } catch (IllegalArgumentException e) {
+            problems.add(ConfigProblem.of(user.location(UserConfigKeys.USER_PASSWORD_HASH), key,
+                    subject + " has an invalid password-hash: " + e.getMessage()));
+            return null;
+        }
     }
 
     /** Returns null if the user has no {@code permissions} key. */

@@ -68,6 +68,7 @@ public final class ServerConfigKeys {
             MAX_READ_DELAY,
             LimitConfigKeys.LIMITS,
             Amqp10ConfigKeys.AMQP10,
+            DeclarationConfigKeys.DECLARATIONS,
             AddressConfigKeys.ADDRESS_SETTINGS,
             AddressConfigKeys.TOPICS,
             VhostConfigKeys.VIRTUAL_HOST_LIMITS,
@@ -79,7 +80,7 @@ public final class ServerConfigKeys {
     public static final List<ConfigEntry> RELOADABLE =
             List.of(VIRTUAL_HOSTS, AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS,
                     VhostConfigKeys.VIRTUAL_HOST_LIMITS, UserConfigKeys.USERS, UserConfigKeys.USERS_FILE,
-                    LinkConfigKeys.BRIDGES, LinkConfigKeys.FEDERATIONS);
+                    DeclarationConfigKeys.DECLARATIONS, LinkConfigKeys.BRIDGES, LinkConfigKeys.FEDERATIONS);
 
     private ServerConfigKeys() {}
 }

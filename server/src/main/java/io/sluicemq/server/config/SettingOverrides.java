@@ -1,5 +1,7 @@
 package io.sluicemq.server.config;
 
+import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
@@ -9,7 +11,9 @@ import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.AddressPattern;
+import io.sluicemq.broker.capacity.AddressPolicy;
 import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.capacity.VirtualHostPolicies;
 import io.sluicemq.broker.config.VirtualHostQuotas;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -19,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Validates run-time settings and applies them to a configuration. Errors are {@link IllegalArgumentException}s. */
 public final class SettingOverrides {
@@ -135,8 +140,23 @@ public final class SettingOverrides {
                 sizes.put(name, AddressLimits.ofVirtualHost(bytes, messages));
             }
         }
-        AddressSettings addresses = new AddressSettings(List.copyOf(merged.values()), base.addressSettings().topics());
-        return base.withShared(List.copyOf(hosts), base.users(), base.limits(), addresses, sizes, quotas);
+        AddressSettings addresses = new AddressSettings(
+                List.copyOf(merged.values()), base.addressSettings().topics(), policies(hosts, base, stored));
+        return base.withShared(
+                List.copyOf(hosts), base.users(), base.limits(), addresses, sizes, quotas, base.declarations());
+    }
+
+    /** A configured policy hides a stored one with its name. */
+    private static Map<String, VirtualHostPolicies> policies(Set<String> hosts, ServerConfig base, StoredSettings stored) {
+        List<Policy> configured = base.policies();
+        Map<String, List<AddressPolicy>> byHost = Stream.concat(
+                configured.stream(),
+                stored.policies().stream().filter(each -> configured.stream().noneMatch(each::hasNameOf)))
+                .map(PolicyMapper::map)
+                .collect(Collectors.groupingBy(each -> each.source().virtualHost()));
+        return hosts.stream().collect(Collectors.toMap(name -> name, name -> new VirtualHostPolicies(
+                byHost.getOrDefault(name, List.of()),
+                stored.virtualHosts().getOrDefault(name, VirtualHostMetadata.NONE).defaultQueueType())));
     }
 
     public static <T> T parse(Option<T> option, String text) {

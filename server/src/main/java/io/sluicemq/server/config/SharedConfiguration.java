@@ -12,7 +12,8 @@ import tools.jackson.databind.node.ObjectNode;
 /** The part of the configuration that is the same on all nodes of a cluster, as JSON with hashed passwords. */
 public final class SharedConfiguration {
     public static final List<ConfigEntry> ENTRIES = List.of(ServerConfigKeys.VIRTUAL_HOSTS, UserConfigKeys.USERS,
-            AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS, VhostConfigKeys.VIRTUAL_HOST_LIMITS);
+            AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS, VhostConfigKeys.VIRTUAL_HOST_LIMITS,
+            DeclarationConfigKeys.DECLARATIONS);
 
     private static final ConfigLocation LOCATION = ConfigLocation.of("the cluster's settings");
     private static final String USERS = UserConfigKeys.USERS.key();
@@ -33,9 +34,12 @@ public final class SharedConfiguration {
         ObjectNode json = ConfigJsonCodec.encode(root, ENTRIES);
         json.set(LIMITS.key(), ConfigJsonCodec.encode(root.section(LIMITS), List.of(LimitConfigKeys.MAX_MESSAGE_SIZE)));
         for (JsonNode user : json.path(USERS)) {
+            if (!user.has(PASSWORD)) {
+                continue; // configured as a hash
+            }
             String password = user.path(PASSWORD).asString();
             HashedPassword hash = previous.path(USERS).valueStream()
-                    .filter(each -> each.path(NAME).equals(user.path(NAME)))
+                    .filter(each -> each.has(PASSWORD) && each.path(NAME).equals(user.path(NAME)))
                     .map(each -> parseHash(each.path(PASSWORD).asString()))
                     .filter(each -> each.isHashOf(password))
                     .findFirst()
@@ -68,17 +72,32 @@ public final class SharedConfiguration {
             ServerConfig shared = ServerConfig.of(values, List.of());
             return local.withShared(shared.virtualHosts(),
                     shared.users().stream().map(user -> withCredentials(user, local.users())).toList(),
-                    shared.limits(), shared.addressSettings(), shared.virtualHostLimits(), shared.hostLimits());
+                    shared.limits(), shared.addressSettings(), shared.virtualHostLimits(), shared.hostLimits(),
+                    withLocations(shared.declarations(), local.declarations()));
         } catch (ConfigException e) {
             throw new IllegalArgumentException(e.getMessage(), e);
         }
     }
 
+    /** Prefers the node's own copy of each entry, whose errors name the file and line. */
+    private static List<DeclaredTopology> withLocations(List<DeclaredTopology> shared, List<DeclaredTopology> local) {
+        return shared.stream()
+                .map(entry -> local.stream()
+                        .filter(own -> own.resources().equals(entry.resources()) && own.policies().equals(entry.policies()))
+                        .findFirst()
+                        .orElse(entry))
+                .toList();
+    }
+
     /** Prefers the node's own copy of the password, with which logins behave exactly as on a single broker. */
     private static UserConfig withCredentials(UserConfig user, List<UserConfig> local) {
+        if (user.password() == null) {
+            return user;
+        }
         HashedPassword hash = parseHash(user.password());
         return local.stream()
-                .filter(each -> each.name().equals(user.name()) && hash.isHashOf(each.password()))
+                .filter(each -> each.name().equals(user.name()) && each.password() != null
+                        && hash.isHashOf(each.password()))
                 .findFirst()
                 .map(each -> user.withPassword(each.password(), null))
                 .orElseGet(() -> user.withPassword(null, hash));

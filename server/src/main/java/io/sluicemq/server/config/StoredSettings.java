@@ -1,5 +1,6 @@
 package io.sluicemq.server.config;
 
+import io.sluicemq.api.admin.Policy;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.base.option.ConfigSectionList;
 import java.util.ArrayList;
@@ -27,10 +28,12 @@ public record StoredSettings(
         ObjectNode configuration,
         Map<String, VirtualHostMetadata> virtualHosts,
         Map<String, Map<String, String>> addressSettings,
-        Map<String, Map<String, String>> virtualHostLimits) {
+        Map<String, Map<String, String>> virtualHostLimits,
+        List<Policy> policies) {
     public static final String FILE = "settings.json";
 
     private static final int FORMAT = 1;
+    private static final String DEFAULT_QUEUE_TYPE = "default-queue-type";
 
     private static final JsonMapper JSON = JsonMapper.builder()
             .propertyNamingStrategy(PropertyNamingStrategies.KEBAB_CASE)
@@ -39,7 +42,7 @@ public record StoredSettings(
             .build();
 
     public static StoredSettings empty() {
-        return new StoredSettings(FORMAT, JSON.createObjectNode(), Map.of(), Map.of(), Map.of());
+        return new StoredSettings(FORMAT, JSON.createObjectNode(), Map.of(), Map.of(), Map.of(), List.of());
     }
 
     /** @throws IllegalArgumentException if the text is corrupt or has another format */
@@ -50,6 +53,13 @@ public record StoredSettings(
                 throw new IllegalArgumentException(
                         "expected format " + FORMAT + ", found '" + json.path("format") + "'");
             }
+            // Earlier versions did not write these fields.
+            json.withArrayProperty("policies");
+            json.path("virtual-hosts").forEach(host -> {
+                if (host instanceof ObjectNode fields && !fields.has(DEFAULT_QUEUE_TYPE)) {
+                    fields.put(DEFAULT_QUEUE_TYPE, VirtualHostMetadata.CLASSIC);
+                }
+            });
             return JSON.treeToValue(json, StoredSettings.class);
         } catch (JacksonException e) {
             throw new IllegalArgumentException("corrupt settings: " + e.getOriginalMessage(), e);
@@ -62,7 +72,7 @@ public record StoredSettings(
 
     public StoredSettings copy() {
         return new StoredSettings(format, configuration.deepCopy(), new LinkedHashMap<>(virtualHosts),
-                copyOf(addressSettings), copyOf(virtualHostLimits));
+                copyOf(addressSettings), copyOf(virtualHostLimits), new ArrayList<>(policies));
     }
 
     private static Map<String, Map<String, String>> copyOf(Map<String, Map<String, String>> overrides) {
@@ -72,7 +82,8 @@ public record StoredSettings(
     }
 
     public boolean hasOverrides() {
-        return !virtualHosts.isEmpty() || !addressSettings.isEmpty() || !virtualHostLimits.isEmpty();
+        return !virtualHosts.isEmpty() || !addressSettings.isEmpty() || !virtualHostLimits.isEmpty()
+                || !policies.isEmpty();
     }
 
     /** Adds overrides. Keys of a nested section replace that section as a whole. */

@@ -13,11 +13,11 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * A user defined in the configuration, with a plain-text password.
+ * A user defined in the configuration.
  *
  * @param virtualHosts accessible virtual hosts; null for all, or for those named in {@code permissions}
  * @param permissions grants by virtual host, with no access elsewhere; null for unrestricted access
- * @param hash replaces the password on a cluster node whose own configuration does not have it; otherwise null
+ * @param hash replaces the password if that is configured as a hash, or only on other cluster nodes; otherwise null
  */
 public record UserConfig(
         String name, String password, Set<String> virtualHosts, boolean loopbackOnly, Optional<AdminRole> role,

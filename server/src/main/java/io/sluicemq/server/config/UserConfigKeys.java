@@ -27,9 +27,18 @@ public final class UserConfigKeys {
                     "a non-empty password without NUL characters",
                     text -> !text.isEmpty() && text.indexOf(0) < 0),
             "Plain-text password. Quote it if it contains `#`, `:` or quotes.")
-            .required()
             .secret()
             .example("change me");
+
+    public static final Option<String> USER_PASSWORD_HASH = Option.of(
+            "password-hash", OptionType.STRING, "Instead of `password`: the `password_hash` of exported definitions.")
+            .secret();
+
+    public static final Option<String> USER_HASHING_ALGORITHM = Option.of(
+            "hashing-algorithm",
+            OptionType.oneOf(List.of("sha256", "sha512", "md5", "scram")),
+            "Algorithm of `password-hash`: one of RabbitMQ's, or `scram` for a hash that SluiceMQ exported.")
+            .defaultsTo("sha256");
 
     public static final Option<List<String>> USER_VIRTUAL_HOSTS = Option.of(
             "virtual-hosts",
@@ -135,11 +144,11 @@ public final class UserConfigKeys {
 
     public static final ConfigSectionList USERS = new ConfigSectionList(
             "users",
-            "Users with plain-text passwords, intended for tests; see [security](security.md). Without users or a"
+            "Users that only this file can change; see [security](security.md). Without users or a"
                     + " users file, `guest` can log in from loopback with the password `guest`.",
             USER_NAME,
-            new ConfigSection("USER", "One user.", USER_NAME, USER_PASSWORD, USER_VIRTUAL_HOSTS, USER_LOOPBACK_ONLY,
-                    USER_LINK,
+            new ConfigSection("USER", "One user.", USER_NAME, USER_PASSWORD, USER_PASSWORD_HASH, USER_HASHING_ALGORITHM,
+                    USER_VIRTUAL_HOSTS, USER_LOOPBACK_ONLY, USER_LINK,
                     USER_ROLE, USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES,
                     USER_MAX_MESSAGE_SIZE, USER_MAX_SUSPENDED_LINKS));
 

@@ -176,6 +176,10 @@ public final class YamlConfigReader {
     }
 
     private <T> void readOption(Node node, String path, Option<T> option, ConfigValues settings) {
+        if (option.type() == ArgumentTables.TYPE) {
+            readTable(node, path, option, settings);
+            return;
+        }
         try {
             if (node instanceof ScalarNode scalar && !isNull(node) && option.type().element() == null) {
                 settings.set(option, option.parse(scalar.getValue()), location(node));
@@ -190,6 +194,14 @@ public final class YamlConfigReader {
         } catch (InvalidOptionValueException e) {
             String value = ((ScalarNode) node).getValue();
             problems.add(ConfigProblem.invalidValue(location(node), path, option, value, e.expected()));
+        }
+    }
+
+    private <T> void readTable(Node node, String path, Option<T> option, ConfigValues settings) {
+        try {
+            settings.set(option, option.parse(ArgumentTables.TYPE.format(ArgumentTables.read(node))), location(node));
+        } catch (InvalidOptionValueException e) {
+            problems.add(ConfigProblem.of(location(node), path, path + " is invalid: expected " + e.expected()));
         }
     }
 
@@ -272,7 +284,7 @@ public final class YamlConfigReader {
             }
             ConfigValues item = settings.add(list, location(element));
             readSection(mapping, itemPath, list.item(), item);
-            item.find(list.identity()).ifPresent(name -> {
+            item.find(list.identity()).filter(_ -> list.unique()).ifPresent(name -> {
                 ConfigLocation here = item.location(list.identity());
                 ConfigLocation first = seen.putIfAbsent(name, here);
                 if (first != null) {

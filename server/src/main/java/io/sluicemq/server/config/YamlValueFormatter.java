@@ -40,7 +40,7 @@ final class YamlValueFormatter {
     private static boolean isText(Option<?> option) {
         return switch (option.type().syntax().kind()) {
             case TEXT, PATH, HOST_PORT, LIST -> true;
-            case INTEGER, DECIMAL, TRUE_OR_FALSE, SIZE, SIZE_OR_PERCENT, DURATION, PERCENT, WORD -> false;
+            case INTEGER, DECIMAL, TRUE_OR_FALSE, SIZE, SIZE_OR_PERCENT, DURATION, PERCENT, WORD, TABLE -> false;
         };
     }
 

@@ -5,6 +5,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.server.config.LimitsConfig;
+import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.StorageConfig;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.JournalOptions;
@@ -20,7 +21,7 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -40,9 +41,7 @@ public final class JournalLoader {
      *
      * @throws DataDirectoryException if it is corrupt, has an unsupported format or refers to unknown virtual hosts
      */
-    public static RecoveredBrokerState open(
-            DataDirectory dir, StorageConfig config, List<String> virtualHosts, LimitsConfig limits)
-            throws DataDirectoryException {
+    public static RecoveredBrokerState open(DataDirectory dir, ServerConfig config) throws DataDirectoryException {
         Path path = dir.path().resolve(DataDirectory.JOURNAL_DIRECTORY);
         String prefix = "cannot use the journal in " + path + ": ";
         Path marker = dir.path().resolve(DataDirectory.JOURNAL_MARKER);
@@ -59,7 +58,7 @@ public final class JournalLoader {
         } catch (IOException e) {
             throw new DataDirectoryException(prefix + reason(e), e);
         }
-        RecoveredBrokerState store = open(dir, new FileSystemDisk(path), config, virtualHosts, limits);
+        RecoveredBrokerState store = open(dir, new FileSystemDisk(path), config);
         try {
             if (Files.notExists(marker)) {
                 DurableFiles.sync(dir.path()); // the journal directory must be durable before the marker
@@ -73,15 +72,15 @@ public final class JournalLoader {
     }
 
     /** Opens and recovers the journal through {@code disk}, which may replicate the directory. */
-    public static RecoveredBrokerState open(
-            DataDirectory dir, Disk disk, StorageConfig config, List<String> virtualHosts, LimitsConfig limits)
+    public static RecoveredBrokerState open(DataDirectory dir, Disk disk, ServerConfig config)
             throws DataDirectoryException {
         Path path = dir.path().resolve(DataDirectory.JOURNAL_DIRECTORY);
         String prefix = "cannot use the journal in " + path + ": ";
         long startNanos = System.nanoTime();
         RecoveredBrokerState store;
         try {
-            store = RecoveredBrokerState.open(disk, options(config, limits), new ThreadWorkerScheduler("sluicemq-"));
+            store = RecoveredBrokerState.open(disk, options(config.storage(), config.limits()),
+                    new ThreadWorkerScheduler("sluicemq-"), UUID.randomUUID(), config.addressSettings());
         } catch (CorruptJournalException e) {
             throw new DataDirectoryException(e.getMessage() + "; nothing was changed", e);
         } catch (UnsupportedJournalFormatException e) {
@@ -90,7 +89,7 @@ public final class JournalLoader {
             throw new DataDirectoryException(prefix + reason(e), e);
         }
         for (String host : store.virtualHosts()) {
-            if (!virtualHosts.contains(host)) {
+            if (!config.virtualHosts().contains(host)) {
                 store.close();
                 throw new DataDirectoryException(prefix + "it contains queues or exchanges of virtual host '" + host
                         + "', which is not listed in virtual-hosts");

@@ -108,6 +108,7 @@ class ConfigurationDocsTest {
 
     private static List<String> keys(ConfigSection section) {
         return section.entries().stream()
+                .filter(entry -> !SampleConfigWriter.ALTERNATIVES.contains(entry))
                 .flatMap(entry -> Stream.concat(Stream.of(entry.key()), below(entry)))
                 .toList();
     }

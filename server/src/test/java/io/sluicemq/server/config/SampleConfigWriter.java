@@ -5,9 +5,14 @@ import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.Option;
+import java.util.List;
 
 /** Generates the sample configuration file, in which every option is documented and commented out. */
 final class SampleConfigWriter {
+
+    /** Options that exclude another one, and so are written as prose. */
+    static final List<ConfigEntry> ALTERNATIVES =
+            List.of(UserConfigKeys.USER_PASSWORD_HASH, DeclarationConfigKeys.TO_EXCHANGE);
 
     private static final int WIDTH = 110;
 
@@ -36,6 +41,7 @@ final class SampleConfigWriter {
     private void entry(String indent, ConfigEntry entry, boolean inItem) {
         doc(indent, entry.doc());
         switch (entry) {
+            case Option<?> option when ALTERNATIVES.contains(option) -> line(indent, "# " + option.key() + ": …");
             case Option<?> option -> line(indent, "#" + option.key() + ": " + YamlValueFormatter.sample(option));
             case ConfigSection inner -> {
                 line(indent, (inItem || isOptIn(inner) ? "#" : "") + inner.key() + ":");

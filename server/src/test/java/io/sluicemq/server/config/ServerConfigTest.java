@@ -342,7 +342,7 @@ class ServerConfigTest {
                 wrong(
                         "plugins: []",
                         "1:1: unknown key 'plugins': expected one of data, storage, listeners, http, virtual-hosts, users, users-file,"
-                                + " anonymous-login, io-threads, max-read-delay, limits, amqp10, address-settings, topics, virtual-host-limits, bridges, federations, cluster"),
+                                + " anonymous-login, io-threads, max-read-delay, limits, amqp10, declarations, address-settings, topics, virtual-host-limits, bridges, federations, cluster"),
                 wrong(
                         "listeners: {amqp: {ssl: true}}",
                         "1:20: unknown key 'ssl' in listeners.amqp: expected one of host, port, tls"),
@@ -385,7 +385,10 @@ class ServerConfigTest {
                 // Required keys and conflicts
                 wrong(
                         "users:\n- name: ann",
-                        "2:3: users[0] has no 'password': expected a non-empty password without NUL characters"),
+                        "2:3: user ann needs either 'password' or 'password-hash'"),
+                wrong(
+                        "users:\n- {name: ann, password-hash: AAAA}",
+                        "2:30: user ann has an invalid password-hash: expected 36 bytes in base 64 for sha256"),
                 wrong("users:\n- password: x", "2:3: users[0] has no 'name': expected " + NAME),
                 wrong(
                         "users:\n- {name: ann, password: ''}",
@@ -534,7 +537,7 @@ class ServerConfigTest {
         assertThat(problems)
                 .extracting(problem -> problem.location().line() + " " + problem.key())
                 .containsExactly(
-                        "2 users[0].password",
+                        "2 users",
                         "3 users[0].pasword",
                         "4 users",
                         "5 io-threads",

@@ -7,6 +7,7 @@ import io.sluicemq.base.option.ConfigValues;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -22,6 +23,10 @@ class SharedConfigurationTest {
                 problems);
         ConfigKeyPath.of("address-settings[x].max-size-bytes", own.location()).set(own, "none", problems);
         ConfigKeyPath.of("limits.max-message-size", own.location()).set(own, "1048577", problems);
+        ConfigKeyPath.of("users[bob].password-hash", own.location()).set(own, "A".repeat(48), problems);
+        ConfigKeyPath.of("declarations", own.location()).set(own, """
+                [{virtual-host: /, queues: [{name: q, arguments: {a: 1, b: '1', c: [true, 1.0e+30], d: {e: 5000000000}}}],
+                  policies: [{name: p, pattern: q, definition: {max-length: 1}}]}]""", problems);
         ServerConfig expected = ServerConfig.of(own, problems);
         ConfigValues other = YamlConfigReader.read("limits: {heartbeat: 7s}", "other", ServerConfigKeys.ROOT, problems);
 
@@ -34,6 +39,10 @@ class SharedConfigurationTest {
         assertThat(actual.addressSettings().rules()).hasSizeGreaterThan(1)
                 .isEqualTo(expected.addressSettings().rules());
         assertThat(actual.addressSettings().topics()).isEqualTo(expected.addressSettings().topics());
+        assertThat(actual.users().getLast()).isEqualTo(expected.users().getLast());
+        assertThat(actual.policies()).hasSize(1).isEqualTo(expected.policies());
+        assertThat(actual.declarations().getFirst().resources().queues().getFirst().arguments()).isEqualTo(
+                Map.of("a", 1, "b", "1", "c", List.of(true, 1e30), "d", Map.of("e", 5_000_000_000L)));
         assertThat(actual.virtualHostLimits()).isEqualTo(expected.virtualHostLimits());
         assertThat(actual.limits().maxMessageSize()).isEqualTo(1_048_577);
         assertThat(actual.limits().heartbeat()).hasSeconds(7);

@@ -80,7 +80,7 @@ public final class EnqueueHandler {
         }
         BrokerError rejection = overflow.rejection(message);
         if (rejection != null) {
-            if (options.overflow() == QueueOptions.OverflowPolicy.REJECT_PUBLISH_DLX) {
+            if (queue.options().overflow() == QueueOptions.OverflowPolicy.REJECT_PUBLISH_DLX) {
                 dequeue.deadLetter(message, DeadLetterEvent.Reason.MAX_LENGTH, position, share, QueueEntry.NEVER, null);
                 queue.memory().releaseUnretained(message);
             } else {

@@ -12,6 +12,7 @@ import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.DequeueHandler;
 import io.sluicemq.broker.queue.pending.PendingMessages;
@@ -67,6 +68,10 @@ public final class OverflowPolicyHandler {
         this.slowConsumers = slowConsumers;
     }
 
+    public void configure(QueueOptions options) {
+        limit.configure(options);
+    }
+
     public void enablePaging(QueuePager messages) {
         pager = messages;
     }
@@ -120,10 +125,8 @@ public final class OverflowPolicyHandler {
     }
 
     public void withdraw(List<CommittedMessage> messages) {
-        if (limit.rejects()) {
-            limit.withdraw(messages);
-            onLengthChanged();
-        }
+        limit.withdraw(messages);
+        onLengthChanged();
     }
 
     /** Runs {@code waiter} once when the length limit, which has just rejected a message of this size, admits it. */

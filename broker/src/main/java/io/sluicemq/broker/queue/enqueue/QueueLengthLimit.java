@@ -10,15 +10,19 @@ public final class QueueLengthLimit {
 
     private final String queue;
     private final String virtualHost;
-    private final long maxMessages;
-    private final long maxBodyBytes;
-    private final boolean rejects;
+    private long maxMessages;
+    private long maxBodyBytes;
+    private boolean rejects;
     private long promisedMessages;
     private long promisedBodyBytes;
 
     public QueueLengthLimit(String queue, String virtualHost, QueueOptions options) {
         this.queue = queue;
         this.virtualHost = virtualHost;
+        configure(options);
+    }
+
+    void configure(QueueOptions options) {
         this.maxMessages = options.maxMessages();
         this.maxBodyBytes = options.maxBodyBytes();
         this.rejects = options.rejectsOverflow();
@@ -30,8 +34,8 @@ public final class QueueLengthLimit {
     }
 
     boolean isExceededBy(long messages, long bodyBytes) {
-        return maxMessages != QueueOptions.NONE && messages + promisedMessages > maxMessages
-                || maxBodyBytes != QueueOptions.NONE && bodyBytes + promisedBodyBytes > maxBodyBytes;
+        return maxMessages != QueueOptions.NONE && messages + (rejects ? promisedMessages : 0) > maxMessages
+                || maxBodyBytes != QueueOptions.NONE && bodyBytes + (rejects ? promisedBodyBytes : 0) > maxBodyBytes;
     }
 
     void promise(List<CommittedMessage> messages) {
@@ -39,9 +43,12 @@ public final class QueueLengthLimit {
         promisedBodyBytes += bodyBytes(messages);
     }
 
+    /** A policy can change the limit during a transaction, so the messages may not have been promised. */
     void withdraw(List<CommittedMessage> messages) {
-        promisedMessages -= messages.size();
-        promisedBodyBytes -= bodyBytes(messages);
+        if (promisedMessages > 0) {
+            promisedMessages = Math.max(0, promisedMessages - messages.size());
+            promisedBodyBytes = promisedMessages == 0 ? 0 : Math.max(0, promisedBodyBytes - bodyBytes(messages));
+        }
     }
 
     /** Names the limit that a queue with this many messages exceeds. */

@@ -20,7 +20,9 @@ import java.util.concurrent.TimeUnit;
 public final class ExpiryScheduler {
 
     private final QueueContext queue;
-    private final QueueOptions options;
+    /** The declared TTL, with which messages expire in order; none once a policy has overridden it. */
+    private long orderedTtl;
+    private long queueTtl;
     private final Loop loop;
     private final ExpiryIndex index;
     private final PendingMessages pending;
@@ -32,11 +34,20 @@ public final class ExpiryScheduler {
 
     public ExpiryScheduler(QueueContext queue, ExpiryIndex index, PendingMessages pending, DequeueHandler dequeue) {
         this.queue = queue;
-        this.options = queue.options();
+        this.queueTtl = queue.options().messageTtlMillis();
+        this.orderedTtl = queueTtl;
         this.loop = queue.loop();
         this.index = index;
         this.pending = pending;
         this.dequeue = dequeue;
+    }
+
+    /** Sets the TTL of later messages. */
+    public void configure(QueueOptions options) {
+        queueTtl = options.messageTtlMillis();
+        if (queueTtl != orderedTtl) {
+            orderedTtl = QueueOptions.NONE;
+        }
     }
 
     public void enablePaging(PagedMessageExpiry messages) {
@@ -50,7 +61,7 @@ public final class ExpiryScheduler {
 
     /** @param ttlMillis the message's own time-to-live, or {@link Message#NO_TTL} */
     public long expiresAt(long ttlMillis) {
-        long ttl = options.messageTtlMillis();
+        long ttl = queueTtl;
         if (ttlMillis != Message.NO_TTL && (ttl == QueueOptions.NONE || ttlMillis < ttl)) {
             ttl = ttlMillis;
         }
@@ -61,8 +72,8 @@ public final class ExpiryScheduler {
     private boolean isOutOfOrder(Message message) {
         long ownTtl = message.ttlMillis();
         return message.notBeforeMillis() != 0
-                || ownTtl != Message.NO_TTL
-                        && (options.messageTtlMillis() == QueueOptions.NONE || ownTtl < options.messageTtlMillis());
+                || orderedTtl == QueueOptions.NONE
+                || ownTtl != Message.NO_TTL && ownTtl < orderedTtl;
     }
 
     /** Tracks a ready entry with an expiry time; expires it immediately if that has passed. */

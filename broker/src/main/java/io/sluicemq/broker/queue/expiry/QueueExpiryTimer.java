@@ -14,7 +14,6 @@ public final class QueueExpiryTimer {
 
     private final QueueContext queue;
     private final QueueConsumers consumers;
-    private final long millis;
     private final Loop loop;
     private Loop.Timer timer;
     private boolean wasEmpty;
@@ -22,13 +21,13 @@ public final class QueueExpiryTimer {
     public QueueExpiryTimer(QueueContext queue, QueueConsumers consumers) {
         this.queue = queue;
         this.consumers = consumers;
-        this.millis = queue.options().expiresMillis();
         this.loop = queue.loop();
     }
 
     public void restart() {
         wasEmpty = false;
         stop();
+        long millis = queue.options().expiresMillis();
         if (millis != QueueOptions.NONE && consumers.isEmpty() && !queue.isRemoved()) {
             timer = loop.schedule(TimeUnit.MILLISECONDS.toNanos(millis), this::onExpired);
         }

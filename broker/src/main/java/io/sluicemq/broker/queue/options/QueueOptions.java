@@ -101,6 +101,18 @@ public record QueueOptions(
         REJECT_PUBLISH_DLX
     }
 
+    /** Returns the options that the queue has with the valid arguments that its policies add. */
+    public QueueOptions withArguments(QueueSpec spec, Map<String, Object> arguments) {
+        try {
+            return arguments.equals(spec.arguments())
+                    ? this
+                    : parse(new QueueSpec(spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), arguments),
+                            "", _ -> filter);
+        } catch (InvalidQueueArgumentException e) {
+            throw new IllegalStateException("a validated policy is invalid: " + e.error(), e);
+        }
+    }
+
     /** Fills unset options from address settings. A declared dead-letter exchange overrides both addresses. */
     public QueueOptions withDefaults(DeadLetterSettings settings) {
         boolean inheritsTarget = deadLetterExchange == null && settings.deadLetterAddress() != null;

@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.core;
 
+import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.protocol.core.codec.PacketReader;
 import io.sluicemq.protocol.core.codec.PacketType;
 import io.sluicemq.protocol.core.message.CoreHeader;
@@ -12,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 /** The fields of the four packets that create a queue, with the queue's attributes as broker arguments. */
 final class CoreQueueRequest {
     // The arguments that only this protocol reads.
-    static final String ANYCAST = "core.anycast";
+    static final String ANYCAST = QueueSpec.ANYCAST;
     static final String FILTER = "core.filter";
     static final String SINGLE_CONSUMER = "core.single-consumer";
 

@@ -1,0 +1,15 @@
+package io.sluicemq.api.admin;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.TopologyOperations.BindingSpec;
+import io.sluicemq.api.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import java.util.List;
+
+/** Exchanges, queues and bindings that a virtual host is to have. */
+public record Declarations(
+        String virtualHost, List<ExchangeSpec> exchanges, List<QueueSpec> queues, List<BindingSpec> bindings) {
+
+    /** @param spec an element of one of the three lists */
+    public record Rejection(Object spec, BrokerError error) {}
+}

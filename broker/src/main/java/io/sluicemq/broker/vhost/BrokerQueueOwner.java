@@ -1,0 +1,41 @@
+package io.sluicemq.broker.vhost;
+
+import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+
+/**
+ * Declares resources on the broker's behalf, without a session.
+ *
+ * @param origin names the source of the declarations in log lines
+ */
+record BrokerQueueOwner(VirtualHost host, String origin) implements QueueOwner {
+
+    private static final UserPrincipal PRINCIPAL = UserPrincipal.named("(broker)", UserAccess.ALL);
+
+    @Override
+    public UserPrincipal principal() {
+        return PRINCIPAL;
+    }
+
+    @Override
+    public LoopContext context() {
+        return host.home();
+    }
+
+    @Override
+    public void addOwnedQueue(QueueProxy queue) {
+        throw new IllegalStateException("the broker declares no exclusive queues");
+    }
+
+    @Override
+    public void removeOwnedQueue(QueueProxy queue) {
+        throw new IllegalStateException("the broker declares no exclusive queues");
+    }
+
+    @Override
+    public String toString() {
+        return origin;
+    }
+}

@@ -1,0 +1,217 @@
+package io.sluicemq.broker.vhost;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerError.Kind;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.TopologyOperations.BindingSpec;
+import io.sluicemq.api.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.admin.Declarations;
+import io.sluicemq.api.admin.Declarations.Rejection;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.capacity.DeferralQueue;
+import io.sluicemq.broker.capacity.VirtualHostPolicies;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.options.ArgumentValidator;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.BindingFilter;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.routing.RoutingTableUpdateResult;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+
+/**
+ * Compares {@link Declarations} with a virtual host's topology, and creates what is missing. Built on any thread;
+ * {@link #apply} hands it over to the topology's loop.
+ */
+public final class DeclarationPlan {
+
+    /** The changes per loop task, which also share a journal sync. */
+    private static final int BATCH = 256;
+
+    private record PlannedChange(Object spec, BiConsumer<QueueOwner, Callback<Object>> action) {}
+
+    private final VirtualHost host;
+    private final String hostName;
+    private final RoutingTable<QueueProxy> existing;
+    private final VirtualHostPolicies defaults;
+    private final Function<String, MessageFilter> filters;
+    private final List<Rejection> rejections = new ArrayList<>();
+    private final Set<String> rejectedExchanges = new HashSet<>();
+    private final Set<String> rejectedQueues = new HashSet<>();
+    private final List<PlannedChange> changes = new ArrayList<>();
+    /** The resources that the declarations refer to, as they will be. */
+    private RoutingTable<QueueSpec> planned = RoutingTable.withDefaults();
+    private int pending;
+
+    /** @param host null to plan for an empty virtual host, without {@link #apply} */
+    public DeclarationPlan(
+            Declarations wanted, VirtualHost host, String defaultQueueType, Function<String, MessageFilter> filters) {
+        this.host = host;
+        this.hostName = wanted.virtualHost();
+        this.existing = host == null ? RoutingTable.withDefaults() : host.table();
+        this.defaults = new VirtualHostPolicies(List.of(), defaultQueueType);
+        this.filters = filters;
+        wanted.exchanges().forEach(each -> reject(each, plan(each), () -> rejectedExchanges.add(each.name())));
+        // A queue's declaration auto-creates its dead-letter queue, which would then lack the declared arguments.
+        wanted.queues().stream()
+                .sorted(Comparator.comparing(each -> host == null || !host.isDeadLetterAddress(each.name())))
+                .forEach(each -> reject(each, plan(each), () -> rejectedQueues.add(each.name())));
+        wanted.bindings().forEach(each -> reject(each, plan(each), () -> {}));
+    }
+
+    /** The declarations that are invalid or conflict with the topology. */
+    public List<Rejection> rejections() {
+        return rejections;
+    }
+
+    private void reject(Object spec, BrokerError error, Runnable remember) {
+        if (error != null) {
+            rejections.add(new Rejection(spec, error));
+            remember.run();
+        }
+    }
+
+    private BrokerError plan(ExchangeSpec spec) {
+        BrokerError error = TopologyErrors.check(spec, hostName);
+        error = error != null ? error : ArgumentValidator.EXCHANGE.check(spec.name(), hostName, spec.arguments());
+        if (error != null) {
+            return error;
+        }
+        addExistingExchange(spec.name());
+        if (planned.exchange(spec.name()) == null && spec.name().startsWith("amq.")) {
+            return reserved(Kind.EXCHANGE, spec.name());
+        }
+        return plan(spec, planned.declareExchange(TopologyWriter.routingSpec(spec)), Kind.EXCHANGE, spec.name(),
+                (owner, done) -> host.topology().declareExchange(owner, spec, crossLoop(done)));
+    }
+
+    private BrokerError plan(QueueSpec declared) {
+        String name = declared.name();
+        addExistingQueue(name);
+        QueueSpec current = planned.queue(name);
+        QueueSpec spec = defaults.withDefaultType(declared, current);
+        QueueOptions options;
+        try {
+            QueueOptions.checkDeadLetterStrategy(spec, hostName);
+            options = QueueOptions.parse(spec, hostName, filters);
+        } catch (QueueOptions.InvalidQueueArgumentException e) {
+            return e.error();
+        }
+        if (ArgumentValidator.QUEUE.check(name, hostName, spec.arguments()) instanceof BrokerError error) {
+            return error;
+        } else if (name.isEmpty() || name.startsWith("amq.") && !name.startsWith(QueueSpec.GENERATED_NAME_PREFIX)) {
+            return reserved(Kind.QUEUE, name);
+        } else if (options.exclusive() || options.deletedWithConnection()) {
+            return new BrokerError.NotAllowed(Kind.QUEUE, name, hostName, "only a connection can own a queue");
+        } else if (current != null) {
+            return current.exclusive()
+                    ? new BrokerError.Locked(name, hostName)
+                    : QueueRedeclarationCheck.mismatch(current, spec, hostName);
+        }
+        return plan(declared, planned.addQueue(name, spec), Kind.QUEUE, name,
+                (owner, done) -> host.topology().declareQueue(owner, spec, options, null, crossLoop(done)));
+    }
+
+    private BrokerError plan(BindingSpec spec) {
+        String destination = spec.destination();
+        Kind kind = spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE;
+        if (rejectedExchanges.contains(spec.source())
+                || (spec.toExchange() ? rejectedExchanges : rejectedQueues).contains(destination)) {
+            return null;
+        } else if (ArgumentValidator.BINDING.check(spec.source(), hostName, spec.arguments()) instanceof BrokerError error) {
+            return error;
+        } else if (DeferralQueue.isName(destination)) {
+            return reserved(kind, destination);
+        }
+        Binding binding;
+        try {
+            binding = BindingFactory.compile(spec, filters, null);
+        } catch (IllegalArgumentException e) {
+            return new BrokerError.InvalidArgument(kind, destination, hostName, BindingFilter.SELECTOR, e.getMessage());
+        }
+        if (existing.bind(binding) instanceof RoutingTableUpdateResult.Unchanged<QueueProxy>) {
+            return null;
+        }
+        addExistingExchange(spec.source());
+        addExistingExchange(destination);
+        addExistingQueue(destination);
+        return plan(spec, planned.bind(binding), kind, destination,
+                (owner, done) -> host.topology().bind(owner, spec, crossLoop(done)));
+    }
+
+    private BrokerError plan(Object spec, RoutingTableUpdateResult<QueueSpec> outcome, Kind kind, String name,
+            BiConsumer<QueueOwner, Callback<Object>> action) {
+        if (adopt(outcome)) {
+            changes.add(new PlannedChange(spec, action));
+        }
+        return outcome instanceof RoutingTableUpdateResult.Rejected<QueueSpec> rejected
+                ? TopologyErrors.of(rejected.reason(), kind, name, hostName)
+                : null;
+    }
+
+    private boolean adopt(RoutingTableUpdateResult<QueueSpec> outcome) {
+        if (outcome instanceof RoutingTableUpdateResult.Applied<QueueSpec> applied) {
+            planned = applied.table();
+            return true;
+        }
+        return false;
+    }
+
+    private void addExistingExchange(String name) {
+        if (existing.exchange(name) instanceof Exchange<QueueProxy> found) {
+            adopt(planned.declareExchange(found.spec()));
+        }
+    }
+
+    private void addExistingQueue(String name) {
+        if (existing.queue(name) instanceof QueueProxy found) {
+            adopt(planned.addQueue(name, found.queue().spec()));
+        }
+    }
+
+    private BrokerError reserved(Kind kind, String name) {
+        return new BrokerError.NotAllowed(kind, name, hostName, "the name is reserved");
+    }
+
+    private <T> CrossLoopCallback<T> crossLoop(Callback<Object> done) {
+        return new CrossLoopCallback<>(host.home().loop, Callback.of(done::onSuccess, done::onFailure));
+    }
+
+    /** Makes the changes durable, and completes with all rejections. Call once. */
+    public CompletableFuture<List<Rejection>> apply() {
+        CompletableFuture<List<Rejection>> done = new CompletableFuture<>();
+        applyFrom(0, done);
+        return done;
+    }
+
+    private void applyFrom(int first, CompletableFuture<List<Rejection>> done) {
+        if (first == changes.size() || done.isDone()) {
+            done.complete(rejections);
+            return;
+        }
+        List<PlannedChange> batch = changes.subList(first, Math.min(first + BATCH, changes.size()));
+        Runnable finished = () -> {
+            if (--pending == 0) {
+                applyFrom(first + batch.size(), done);
+            }
+        };
+        QueueOwner owner = new BrokerQueueOwner(host, "the broker's definitions");
+        Loop loop = host.home().loop;
+        loop.execute(() -> {
+            pending = batch.size();
+            batch.forEach(change -> host.change(loop, _ -> change.action().accept(owner, Callback.of(
+                    _ -> finished.run(), error -> reject(change.spec(), error, finished)))));
+        });
+    }
+}

@@ -1,0 +1,22 @@
+package io.sluicemq.server.config;
+
+import io.sluicemq.api.admin.Declarations;
+import io.sluicemq.api.admin.Policy;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.management.http.ApiException;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * One virtual host's entry in {@code declarations}.
+ *
+ * @param locations the source of each exchange, queue and binding
+ */
+public record DeclaredTopology(Declarations resources, List<Policy> policies, Map<Object, ConfigLocation> locations) {
+
+    public ConfigProblem problem(Declarations.Rejection rejection) {
+        return ConfigProblem.of(locations.get(rejection.spec()), DeclarationConfigKeys.DECLARATIONS.key(),
+                ApiException.describe(rejection.error()));
+    }
+}

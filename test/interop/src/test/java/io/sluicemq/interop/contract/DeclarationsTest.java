@@ -1,0 +1,125 @@
+package io.sluicemq.interop.contract;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.config.ConfigException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** Clients find the resources that the configuration declares. The hash is RabbitMQ's example for "test12". */
+class DeclarationsTest {
+
+    private static final String CONFIGURATION = """
+            io-threads: 2
+            storage: {segment-size: 1MiB}
+            amqp10: {auto-create-queues: false}
+            users:
+              - {name: app, password: secret}
+              - {name: old, password-hash: kI3GCqW5JLMJa4iX1lo7X4D6XbYqlLgxIs30+P6tENUV2POR}
+            address-settings: [{match: orders, dead-letter-address: dead}]
+            declarations:
+              - virtual-host: /
+                exchanges: [{name: events, type: topic}]
+                bindings: [{source: events, queue: limited, routing-key: 'a.#'}]
+                policies: [{name: limit, pattern: ^limited$, definition: {max-length: 2}}]
+                addresses:
+                  - name: news
+                    queues: [{name: archive, filter: "region = 'EU'"}]
+                    subscriptions: [{name: audit, client-id: billing}]
+                queues:
+                  - {name: orders, max-priority: 9}
+                  - {name: limited}
+                  - {name: dead, arguments: {x-max-length: 5}}
+            """;
+
+    @TempDir
+    static Path dir;
+
+    private static SluiceMQ broker;
+
+    @BeforeAll
+    static void start() throws IOException {
+        broker = SluiceMQ.builder().config(configure("")).data(dir.resolve("data")).port(0).start();
+    }
+
+    private static Path configure(String moreQueues) throws IOException {
+        return Files.writeString(dir.resolve("a.yaml"), CONFIGURATION + moreQueues.indent(6));
+    }
+
+    @AfterAll
+    static void stop() {
+        broker.close();
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"QPID_JMS", "ARTEMIS", "HORNETQ", "ACTIVEMQ_6"})
+    void shouldServeQueuesAndSubscriptionsWithoutAutoCreation(ContractClient client) throws Exception {
+        ContractConnection connection =
+                client.driver.connect(new ContractDriver.Settings(broker.amqpPort(), "app", "secret", "billing", true));
+        try {
+            ContractSession session = connection.session();
+            ContractDestination news = new ContractDestination(ContractDestination.Kind.TOPIC, "news", null);
+            session.send(ContractDestination.queue("orders"), "order");
+            session.send(news, "elsewhere");
+            session.send(news, ContractMessage.of("here", Map.of("region", "EU")));
+
+            session.consume(ContractDestination.queue("orders")).take("order");
+            // The Artemis client finds a queue of another address only by its fully qualified name.
+            session.consume(client == ContractClient.ARTEMIS
+                    ? new ContractDestination(ContractDestination.Kind.TOPIC, "news::archive", null)
+                    : ContractDestination.queue("archive")).take("here");
+            session.subscribeDurably(news, "audit").take("elsewhere", "here");
+        } finally {
+            connection.close();
+        }
+    }
+
+    @Test
+    void shouldCreateWhatIsMissingAndNeverChangeWhatExists() throws Exception {
+        try (Connection connection = RabbitMqContractDriver.open(broker.amqpPort(), "old", "test12")) {
+            Channel channel = connection.createChannel();
+            channel.queueDeclare("dead", true, false, false, Map.of("x-max-length", 5));
+            channel.queueDeclare("taken", true, false, false, null);
+            channel.confirmSelect();
+            channel.basicPublish("", "taken", MessageProperties.PERSISTENT_BASIC, new byte[1]);
+            channel.queueDelete("limited");
+
+            configure("- {name: added}\n- {name: taken, arguments: {x-max-length: 0}}");
+            assertThatThrownBy(broker::reload).isInstanceOf(ConfigException.class)
+                    .hasMessageContaining("a.yaml:22:9: inequivalent arg 'x-max-length' for queue 'taken'");
+            assertThatThrownBy(() -> connection.createChannel().queueDeclarePassive("added"))
+                    .hasStackTraceContaining("NOT_FOUND");
+            configure("- {name: added}");
+            assertThat(broker.reload().applied()).containsExactly("declarations");
+
+            for (int i = 0; i < 3; i++) {
+                channel.basicPublish("events", "a.b", MessageProperties.PERSISTENT_BASIC, new byte[1]);
+            }
+            channel.waitForConfirmsOrDie();
+            assertThat(channel.messageCount("added")).isZero();
+        }
+        broker.close();
+        broker = SluiceMQ.builder().config(configure("- {name: taken, arguments: {x-max-length: 0}}"))
+                .data(dir.resolve("data")).port(0).start();
+
+        assertThat(broker.reload().applied()).singleElement().asString().contains("not applied", "a.yaml:21:9");
+        try (Connection connection = RabbitMqContractDriver.open(broker.amqpPort(), "old", "test12")) {
+            Channel channel = connection.createChannel();
+            assertThat(channel.messageCount("taken")).isOne();
+            assertThat(channel.messageCount("limited")).isEqualTo(2);
+        }
+    }
+}
