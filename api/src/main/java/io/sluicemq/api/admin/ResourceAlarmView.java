@@ -1,18 +1,18 @@
 package io.sluicemq.api.admin;
 
 /**
- * An active memory or disk alarm.
+ * An active memory alarm, disk alarm, or both.
  *
  * @param sinceMillis its duration so far
  * @param blocked a noun phrase for the producers that it blocks, such as {@code producers of persistent messages}
  */
-public record ResourceAlarmView(String reason, long sinceMillis, String blocked) {
+public record ResourceAlarmView(String reason, long sinceMillis, String blocked, boolean memory, boolean disk) {
 
     public static final String ALL_PRODUCERS = "all producers";
 
-    /** Creates an alarm that blocks all producers. */
+    /** Creates a memory alarm that blocks all producers. */
     public ResourceAlarmView(String reason, long sinceMillis) {
-        this(reason, sinceMillis, ALL_PRODUCERS);
+        this(reason, sinceMillis, ALL_PRODUCERS, true, false);
     }
 
     public boolean blocksAllProducers() {

@@ -127,6 +127,7 @@ final class AdminViewMapper {
     }
 
     static ResourceAlarmView alarm(ResourceAlarm alarm) {
-        return new ResourceAlarmView(alarm.reason(), alarm.sinceMillis(), alarm.blocked());
+        return new ResourceAlarmView(
+                alarm.reason(), alarm.sinceMillis(), alarm.blocked(), alarm.memory(), alarm.disk());
     }
 }

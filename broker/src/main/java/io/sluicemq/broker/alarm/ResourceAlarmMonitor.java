@@ -122,7 +122,8 @@ public final class ResourceAlarmMonitor {
         CompletableFuture<Optional<ResourceAlarm>> result = new CompletableFuture<>();
         loop.execute(() -> result.complete(Optional.ofNullable(reason())
                 .map(text -> new ResourceAlarm(
-                        text, TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - sinceNanos), blockedProducers()))));
+                        text, TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - sinceNanos), blockedProducers(),
+                        hasMemoryAlarm(), hasDiskAlarm()))));
         return result;
     }
 }

@@ -80,7 +80,8 @@ class MemoryBudgetTest {
         fill();
         broker.loops.advance(TimeUnit.MILLISECONDS.toNanos(250));
         assertThat(shortage()).contains(new ResourceAlarm(
-                "message memory exceeds 80% of the budget of 1 MiB", 250, "producers of the largest holders"));
+                "message memory exceeds 80% of the budget of 1 MiB", 250, "producers of the largest holders", true,
+                false));
 
         purge();
         assertThat(shortage()).isEmpty();

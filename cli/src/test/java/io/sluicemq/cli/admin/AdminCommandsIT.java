@@ -125,7 +125,7 @@ class AdminCommandsIT {
 
     @Test
     void shouldNameTheLargestHolders() {
-        var alarm = new ResourceAlarmView("no memory", 4_230, "producers of the largest holders");
+        var alarm = new ResourceAlarmView("no memory", 4_230, "producers of the largest holders", true, false);
         var holder = new ResourceHolderView("/", 1 << 20, "queue 'q'");
         response.complete(new AddressReport(List.of(), 0, alarm, List.of(holder)).toJson());
 

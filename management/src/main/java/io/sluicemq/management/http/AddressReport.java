@@ -132,7 +132,8 @@ public record AddressReport(
                 alarm.isObject()
                         ? new ResourceAlarmView(
                                 alarm.path("reason").asString(), alarm.path("since_ms").asLong(),
-                                alarm.path("blocked").asString(ResourceAlarmView.ALL_PRODUCERS))
+                                alarm.path("blocked").asString(ResourceAlarmView.ALL_PRODUCERS),
+                                alarm.path("memory").asBoolean(false), alarm.path("disk").asBoolean(false))
                         : null,
                 alarm.path("holders").valueStream().map(AddressReport::readHolder).toList());
     }

@@ -5,6 +5,7 @@ import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerOverview;
 import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.QueueDescriptor;
+import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.admin.VirtualHostView;
@@ -109,27 +110,34 @@ final class BrokerHttpRoutes {
         return call.visible(broker.virtualHosts()).stream().mapToInt(broker::exchangeCount).sum();
     }
 
-    private ObjectNode nodeJson() {
+    private ObjectNode nodeJson(ApiRequest call) {
         Runtime runtime = Runtime.getRuntime();
-        return ApiJson.object()
+        Optional<ResourceAlarmView> alarm = call.await(broker.overview()).resourceAlarm();
+        ObjectNode json = ApiJson.object()
                 .put("name", server.nodeName())
                 .put("type", "disc")
                 .put("running", true)
                 .put("uptime", System.currentTimeMillis() - server.startedMillis())
                 .put("processors", runtime.availableProcessors())
                 .put("mem_used", runtime.totalMemory() - runtime.freeMemory())
-                .put("mem_limit", runtime.maxMemory());
+                .put("mem_limit", runtime.maxMemory())
+                .put("mem_alarm", alarm.filter(ResourceAlarmView::memory).isPresent())
+                .put("disk_free_alarm", alarm.filter(ResourceAlarmView::disk).isPresent());
+        call.await(server.metrics()).journal().ifPresent(journal -> json
+                .put("disk_free", journal.freeBytes())
+                .put("disk_free_limit", journal.diskFreeLimitBytes()));
+        return json;
     }
 
     private ApiResponse nodes(ApiRequest call) {
-        return ApiResponse.of(ApiJson.array().add(nodeJson()));
+        return ApiResponse.of(ApiJson.array().add(nodeJson(call)));
     }
 
     private ApiResponse node(ApiRequest call) {
         if (!call.path("name").equals(server.nodeName())) {
             throw ApiException.notFound("no node '" + call.path("name") + "': this node is " + server.nodeName());
         }
-        return ApiResponse.of(nodeJson());
+        return ApiResponse.of(nodeJson(call));
     }
 
     private ApiResponse whoami(ApiRequest call) {

@@ -7,11 +7,16 @@ import io.sluicemq.api.admin.ConsumerView;
 import io.sluicemq.api.users.AdminRole;
 import java.util.Comparator;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes for connections, channels, links and consumers. */
 final class ConnectionHttpRoutes {
+
+    /** A connection's name starts with the address of the side that opened it, and that of the other side. */
+    private static final Pattern ENDPOINTS = Pattern.compile("(\\S+:\\d+) -> (\\S+:\\d+)");
 
     private static final int MAX_REASON_LENGTH = 200;
 
@@ -146,9 +151,14 @@ final class ConnectionHttpRoutes {
         return ApiResponse.of(json);
     }
 
+    private static void putAddress(ObjectNode json, String prefix, String address) {
+        int colon = address.lastIndexOf(':');
+        json.put(prefix + "host", colon < 0 ? address : address.substring(0, colon))
+                .put(prefix + "port", colon < 0 ? null : Integer.valueOf(address.substring(colon + 1)));
+    }
+
     private ObjectNode json(ConnectionView connection) {
         ConnectionDetails details = connection.details();
-        int colon = details.peer().lastIndexOf(':');
         ObjectNode json = ApiJson.object()
                 .put("name", connection.name())
                 .put("vhost", connection.virtualHost())
@@ -158,12 +168,11 @@ final class ConnectionHttpRoutes {
                 .put("product", connection.product())
                 .put("container_id", connection.identity())
                 .put("state", CommonJsonFields.lowerCase(details.state()))
-                .put("waits_for", details.blockedReason())
-                .put("peer_host", colon < 0 ? details.peer() : details.peer().substring(0, colon));
-        if (colon < 0) {
-            json.putNull("peer_port");
-        } else {
-            json.put("peer_port", Integer.parseInt(details.peer().substring(colon + 1)));
+                .put("waits_for", details.blockedReason());
+        putAddress(json, "peer_", details.peer());
+        Matcher endpoints = ENDPOINTS.matcher(connection.name());
+        if (endpoints.lookingAt()) {
+            putAddress(json, "", endpoints.group(endpoints.group(2).equals(details.peer()) ? 1 : 2));
         }
         json.put("channels", details.channels().size())
                 .put("consumers", connection.consumers())

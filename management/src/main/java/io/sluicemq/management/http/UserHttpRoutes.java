@@ -52,6 +52,8 @@ final class UserHttpRoutes {
                 HttpRoute.get(USER + "/permissions", AdminRole.ADMINISTRATOR, "The permissions of a user",
                         this::ofUser),
                 HttpRoute.get("/api/permissions", AdminRole.ADMINISTRATOR, "All permissions", this::permissions),
+                HttpRoute.get("/api/vhosts/{vhost}/permissions", AdminRole.ADMINISTRATOR, "The permissions in a vhost",
+                        this::permissionsInVirtualHost),
                 HttpRoute.get(PERMISSION, AdminRole.ADMINISTRATOR, "A user's permissions in a vhost", this::permission),
                 HttpRoute.put(PERMISSION, AdminRole.ADMINISTRATOR, "Sets a user's permissions in a vhost",
                         "`configure`, `write`, `read`: regular expressions that match resource names", this::grant),
@@ -211,11 +213,25 @@ final class UserHttpRoutes {
                         "user '" + call.path("name") + "' has no permissions in vhost '" + call.path("vhost") + "'")));
     }
 
-    private ApiResponse grant(ApiRequest call) {
+    private ApiResponse permissionsInVirtualHost(ApiRequest call) {
+        String host = existingVirtualHost(call);
+        return ApiResponse.of(ApiJson.array().addAll(users.list().stream()
+                .flatMap(user -> permissionsOf(user).stream())
+                .filter(each -> each.path("vhost").asString().equals(host))
+                .toList()));
+    }
+
+    /** An administrator manages the permissions of a virtual host without needing access to it. */
+    private String existingVirtualHost(ApiRequest call) {
         String host = call.path("vhost");
         if (!broker.virtualHosts().contains(host)) {
             throw ApiException.notFound("no vhost '" + host + "'");
         }
+        return host;
+    }
+
+    private ApiResponse grant(ApiRequest call) {
+        String host = existingVirtualHost(call);
         UserView user = find(call);
         boolean exists = user.permissions().map(Map::keySet).map(hosts -> hosts.contains(host)).orElse(true);
         PermissionPatterns patterns = new PermissionPatterns(

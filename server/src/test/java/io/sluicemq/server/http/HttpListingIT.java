@@ -177,6 +177,7 @@ class HttpListingIT {
         JsonNode one = http.get("/api/connections").json().get(0);
         String name = one.path("name").asString();
         assertThat(name).matches("127\\.0\\.0\\.1:\\d+ -> 127\\.0\\.0\\.1:" + broker.amqpPort() + " the lister");
+        assertThat(one.path("port").asInt()).isEqualTo(broker.amqpPort());
         assertThat(one.path("user").asString()).isEqualTo("guest");
         assertThat(one.path("protocol").asString()).isEqualTo("AMQP 0-9-1");
         assertThat(one.path("state").asString()).isEqualTo("running");
@@ -214,6 +215,10 @@ class HttpListingIT {
                 .isEqualTo("{\"name\":\"guest\",\"tags\":[\"administrator\"]}");
         assertThat(names(http.get("/api/users").json())).containsExactly("guest");
         assertThat(http.get("/api/users/guest/permissions").json()).hasSize(2);
+        assertThat(http.get("/api/vhosts/other/permissions").json().findValuesAsString("vhost"))
+                .containsExactly("other");
+        assertThat(http.get("/api/vhosts/nowhere/permissions").status()).isEqualTo(404);
+        assertThat(http.get("/api/nodes").json().get(0).required("mem_alarm").asBoolean()).isFalse();
         assertThat(http.get("/api/users").http().body()).doesNotContain("\"password\"", "hash");
         assertThat(http.get("/api/nodes").json().get(0).path("running").asBoolean()).isTrue();
     }
