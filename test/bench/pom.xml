@@ -10,17 +10,14 @@
   </parent>
   <artifactId>sluicemq-test-bench</artifactId>
   <description>Broker comparisons and journal benchmarks.</description>
-  <properties>
-    <!-- The measured Artemis distribution provides the client classes at run time. -->
-    <artemis.version>2.40.0</artemis.version>
-  </properties>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-cli</artifactId>
     </dependency>
+    <!-- The measured broker's libraries provide these classes at run time. -->
     <dependency>
-      <groupId>org.apache.activemq</groupId>
+      <groupId>org.apache.artemis</groupId>
       <artifactId>artemis-core-client</artifactId>
       <version>${artemis.version}</version>
       <scope>provided</scope>
@@ -32,7 +29,7 @@
       </exclusions>
     </dependency>
     <dependency>
-      <groupId>org.apache.activemq</groupId>
+      <groupId>org.apache.artemis</groupId>
       <artifactId>artemis-commons</artifactId>
       <version>${artemis.version}</version>
       <scope>provided</scope>

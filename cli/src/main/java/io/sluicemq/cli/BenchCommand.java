@@ -11,6 +11,7 @@ import io.sluicemq.cli.bench.BenchmarkSample;
 import io.sluicemq.cli.bench.CallbackDispatchMode;
 import io.sluicemq.cli.bench.ClientIoMode;
 import io.sluicemq.cli.bench.LoadGeneratorClient;
+import io.sluicemq.cli.bench.RequestReplyLoadClient;
 import io.sluicemq.cli.http.InvalidClientConfigException;
 import io.sluicemq.cli.http.TrustStoreLoader;
 import java.io.PrintWriter;
@@ -148,6 +149,11 @@ public final class BenchCommand implements Callable<Integer> {
             defaultValue = "0")
     private int confirm;
 
+    @Option(
+            names = "--request-reply",
+            description = "Measure round trips through a request queue and a reply queue, one at a time.")
+    private boolean requestReply;
+
     @Option(names = "--mandatory", description = "Set the mandatory flag and count returned messages.")
     private boolean mandatory;
 
@@ -264,8 +270,9 @@ public final class BenchCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws InterruptedException {
-        BenchmarkRunner bench =
-                new BenchmarkRunner(plan(), factory == null ? protocol.client(clientLibraries) : factory);
+        LoadGeneratorClient.Factory client = factory == null ? protocol.client(clientLibraries) : factory;
+        BenchmarkRunner bench = new BenchmarkRunner(
+                plan(), requestReply ? (plan, failure) -> new RequestReplyLoadClient(client, plan, failure) : client);
         PrintWriter out = spec.commandLine().getOut();
         PrintWriter err = spec.commandLine().getErr();
         PrintWriter progress = json ? err : out;
@@ -364,6 +371,9 @@ public final class BenchCommand implements Callable<Integer> {
         int queueCount = subscribers != null ? subscribers : queues != null ? queues : 1;
         int acknowledgeEvery = ackEvery != null ? ackEvery : prefetch == 0 ? 50 : Math.clamp(prefetch / 2, 1, 50);
         int consumerCount = consumers != null ? consumers : queueCount;
+        if (requestReply && (queueCount != 1 || producers != 1 || consumerCount != 1 || confirm != 0)) {
+            throw usage("--request-reply needs one queue, producer and consumer, and no --confirm");
+        }
         try {
             return new BenchmarkConfig(
                     new URI(uri),

@@ -86,7 +86,7 @@ public final class Amqp091LoadClient implements LoadGeneratorClient {
     }
 
     @Override
-    public void receive(int consumer, BenchmarkConsumer subscriber) throws BenchmarkException {
+    public void receive(int consumer, Receiver subscriber) throws BenchmarkException {
         if (forConsumers == null || !plan.sharedConnections()) {
             forConsumers = connector.connect(plan.sharedConnections() ? "consumers" : "consumer " + consumer);
         }
@@ -146,9 +146,9 @@ public final class Amqp091LoadClient implements LoadGeneratorClient {
     private final class DeliveryHandler extends DefaultConsumer {
         private final int consumer;
         private final int queue;
-        private final BenchmarkConsumer subscriber;
+        private final Receiver subscriber;
 
-        DeliveryHandler(Channel channel, int consumer, int queue, BenchmarkConsumer subscriber) {
+        DeliveryHandler(Channel channel, int consumer, int queue, Receiver subscriber) {
             super(channel);
             this.consumer = consumer;
             this.queue = queue;

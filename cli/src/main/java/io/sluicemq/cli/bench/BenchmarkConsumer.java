@@ -7,7 +7,7 @@ import org.HdrHistogram.Histogram;
 import org.HdrHistogram.SingleWriterRecorder;
 
 /** Records one consumer's deliveries. Calls to {@link #onDelivery} are serialized; any thread may read the counters. */
-public final class BenchmarkConsumer {
+final class BenchmarkConsumer implements LoadGeneratorClient.Receiver {
 
     private final BenchmarkConfig plan;
     private final List<MessageSequenceChecker> checks = new ArrayList<>();
@@ -29,12 +29,7 @@ public final class BenchmarkConsumer {
         return queue + plan.queues() >= plan.consumers();
     }
 
-    /**
-     * Records a delivery without retaining {@code body}.
-     *
-     * @param queue an index into {@link BenchmarkConfig#queuesOf}
-     * @return whether to acknowledge this and all earlier deliveries
-     */
+    @Override
     public boolean onDelivery(int queue, byte[] body) {
         long nowNanos = System.nanoTime();
         int producer =

@@ -33,6 +33,7 @@ public final class JmsLoadClient implements LoadGeneratorClient {
     private final String prefix = String.format("sluicemq-bench-%08x", ThreadLocalRandom.current().nextInt());
     private final List<Connection> connections = new ArrayList<>();
     private com.rabbitmq.client.Connection control;
+    private String addressPrefix = "";
     private Connection forProducers;
     private Connection forConsumers;
     private volatile boolean stopping;
@@ -70,7 +71,7 @@ public final class JmsLoadClient implements LoadGeneratorClient {
 
     private Destination destination(Session session, int queue) throws JMSException {
         return plan.exchangeKind() == BenchmarkExchangeType.DIRECT
-                ? session.createQueue(control == null ? prefix + "-" + queue : topology.queue(queue))
+                ? session.createQueue(control == null ? prefix + "-" + queue : addressPrefix + topology.queue(queue))
                 : session.createTopic((protocol == BenchmarkProtocol.AMQP010 ? "amq.topic/" : "") + prefix + ".news");
     }
 
@@ -84,6 +85,9 @@ public final class JmsLoadClient implements LoadGeneratorClient {
         } catch (BenchmarkException e) {
             // No AMQP 0-9-1 support: rely on queue auto-creation.
             return;
+        }
+        if (String.valueOf(control.getServerProperties().get("product")).equals("RabbitMQ")) {
+            addressPrefix = "/queues/"; // the AMQP 1.0 address format of RabbitMQ 4
         }
         topology.declare(control);
     }
@@ -117,7 +121,7 @@ public final class JmsLoadClient implements LoadGeneratorClient {
     }
 
     @Override
-    public void receive(int consumer, BenchmarkConsumer subscriber) throws BenchmarkException {
+    public void receive(int consumer, Receiver subscriber) throws BenchmarkException {
         try {
             if (forConsumers == null || !plan.sharedConnections()) {
                 forConsumers = connect("consumer " + consumer);
@@ -167,9 +171,9 @@ public final class JmsLoadClient implements LoadGeneratorClient {
 
     private final class DeliveryHandler implements MessageListener {
         private final int queue;
-        private final BenchmarkConsumer subscriber;
+        private final Receiver subscriber;
 
-        DeliveryHandler(int queue, BenchmarkConsumer subscriber) {
+        DeliveryHandler(int queue, Receiver subscriber) {
             this.queue = queue;
             this.subscriber = subscriber;
         }

@@ -17,7 +17,7 @@ public interface LoadGeneratorClient extends AutoCloseable {
     @FunctionalInterface
     interface Sender {
         /**
-         * Publishes a message on the producer thread. May block only on the socket.
+         * Publishes a message on the producer thread. May block on the socket or for a reply.
          *
          * @param target an index into {@link BenchmarkConfig#targetsOf}
          * @param body reused by the caller as soon as this method returns
@@ -26,6 +26,18 @@ public interface LoadGeneratorClient extends AutoCloseable {
 
         /** Requests the outstanding confirms after the last send, if the client needs that. */
         default void flush() throws IOException {}
+    }
+
+    /** One consumer's callback. */
+    @FunctionalInterface
+    interface Receiver {
+        /**
+         * Handles a delivery without retaining {@code body}.
+         *
+         * @param queue an index into {@link BenchmarkConfig#queuesOf}
+         * @return whether to acknowledge this and all earlier deliveries
+         */
+        boolean onDelivery(int queue, byte[] body);
     }
 
     /** Creates uniquely named queues for the run. */
@@ -43,7 +55,7 @@ public interface LoadGeneratorClient extends AutoCloseable {
     Sender sender(int producer, ConfirmWindow confirms, Runnable returned) throws BenchmarkException;
 
     /** Starts a consumer. Calls to {@code subscriber} must be serialized. */
-    void receive(int consumer, BenchmarkConsumer subscriber) throws BenchmarkException;
+    void receive(int consumer, Receiver subscriber) throws BenchmarkException;
 
     /** Stops treating closed connections and channels as failures. */
     void beginShutdown();

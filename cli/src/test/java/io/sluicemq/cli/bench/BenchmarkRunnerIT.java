@@ -46,7 +46,7 @@ class BenchmarkRunnerIT {
     /** Delivers and confirms synchronously; one message can be dropped or duplicated. */
     private class Loopback implements LoadGeneratorClient {
         private final int deliveriesOfOne;
-        private BenchmarkConsumer subscriber;
+        private Receiver subscriber;
         private int acknowledged;
 
         Loopback(int deliveriesOfOne) {
@@ -80,7 +80,7 @@ class BenchmarkRunnerIT {
         }
 
         @Override
-        public void receive(int consumer, BenchmarkConsumer target) throws BenchmarkException {
+        public void receive(int consumer, Receiver target) throws BenchmarkException {
             subscriber = target;
         }
 
@@ -122,6 +122,19 @@ class BenchmarkRunnerIT {
     }
 
     @Test
+    void shouldPassEachRequestThroughAResponderAndCleanUpBothQueues() throws Exception {
+        LoadGeneratorClient.Factory oneWay = (plan, failure) -> new Loopback(1);
+        BenchmarkResult result =
+                new BenchmarkRunner(plan(0, 2000), (plan, failure) -> new RequestReplyLoadClient(oneWay, plan, failure))
+                        .run(sample -> {});
+
+        assertThat(result.problem()).isNull();
+        assertThat(result.consumed()).isEqualTo(result.published()).isPositive();
+        assertThat(calls)
+                .containsExactly("declare", "declare", "end", "end", "delete", "delete", "close true", "close true");
+    }
+
+    @Test
     void shouldFailIfAMessageIsLost() throws Exception {
         BenchmarkResult result = run(plan(0, 2000), 0);
 
@@ -138,7 +151,7 @@ class BenchmarkRunnerIT {
     void shouldCleanUpWhenConsumerSetupFails() {
         BenchmarkRunner bench = new BenchmarkRunner(plan(0, 2000), (same, failure) -> new Loopback(1) {
             @Override
-            public void receive(int consumer, BenchmarkConsumer target) throws BenchmarkException {
+            public void receive(int consumer, Receiver target) throws BenchmarkException {
                 throw new BenchmarkException("no more consumers");
             }
         });

@@ -42,18 +42,18 @@ record ActiveMqTarget(Path checkout) implements BenchmarkTarget {
     }
 
     @Override
-    public Instance start(ProcessSandbox sandbox, int subscribers)
+    public Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
             throws BenchmarkTargetException, InterruptedException {
         int port = ProcessSandbox.freePort();
         Process process = sandbox.start(name(), sandbox.directory(), Map.of(), List.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                LoadGeneratorProcess.JAVA,
                 HEAP,
                 "-cp",
                 MavenLibraries.ACTIVEMQ.directory() + "/*" + File.pathSeparator + System.getProperty("java.class.path"),
                 ActiveMqTarget.class.getName(),
                 // The frame limit is that of the distribution's activemq.xml.
                 "broker:(tcp://127.0.0.1:" + port + "?wireFormat.maxFrameSize=104857600)?useJmx=false"));
-        sandbox.awaitReady(name(), process, START_TIMEOUT, () -> ArtemisTarget.responds(port));
+        sandbox.awaitReady(name(), process, START_TIMEOUT, () -> ProcessSandbox.isListening(port));
         return new Instance(port, ProcessSandbox.processTree(process));
     }
 }

@@ -2,7 +2,6 @@ package io.sluicemq.bench;
 
 import io.sluicemq.cli.BenchCommand;
 import io.sluicemq.cli.bench.BenchmarkConfig;
-import io.sluicemq.cli.bench.BenchmarkConsumer;
 import io.sluicemq.cli.bench.BenchmarkException;
 import io.sluicemq.cli.bench.BenchmarkExchangeType;
 import io.sluicemq.cli.bench.ConfirmWindow;
@@ -12,6 +11,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
+import javax.net.ssl.SSLContext;
 import org.apache.activemq.artemis.api.core.ActiveMQException;
 import org.apache.activemq.artemis.api.core.Message;
 import org.apache.activemq.artemis.api.core.QueueConfiguration;
@@ -58,8 +58,12 @@ public final class ArtemisLoadClient implements LoadGeneratorClient {
         this.user = login[0];
         this.password = login[1];
         try {
-            this.locator = ActiveMQClient.createServerLocator(
-                    "tcp://" + plan.uri().getHost() + ":" + plan.uri().getPort());
+            String url = "tcp://" + plan.uri().getHost() + ":" + plan.uri().getPort();
+            if (plan.trust() != null) {
+                SSLContext.setDefault(plan.trust());
+                url += "?sslEnabled=true;useDefaultSslContext=true";
+            }
+            this.locator = ActiveMQClient.createServerLocator(url);
         } catch (Exception e) {
             throw new BenchmarkException("--uri: " + FirstFailureRecorder.reason(e), e);
         }
@@ -199,7 +203,7 @@ public final class ArtemisLoadClient implements LoadGeneratorClient {
     }
 
     @Override
-    public void receive(int consumer, BenchmarkConsumer subscriber) throws BenchmarkException {
+    public void receive(int consumer, Receiver subscriber) throws BenchmarkException {
         try {
             if (forConsumers == null || !plan.sharedConnections()) {
                 forConsumers = connect();

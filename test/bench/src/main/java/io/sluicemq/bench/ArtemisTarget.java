@@ -2,38 +2,19 @@ package io.sluicemq.bench;
 
 import io.sluicemq.cli.bench.BenchmarkProtocol;
 import java.io.IOException;
-import java.io.OutputStream;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.Socket;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
-/** An ActiveMQ Artemis instance with one loopback acceptor. AMQP 0-9-1 scenarios use its Core client instead. */
-final class ArtemisTarget implements BenchmarkTarget {
-
-    private static final BrokerDistribution ARCHIVE =
-            new BrokerDistribution("org.apache.activemq", "apache-artemis", "2.40.0");
-    private static final Pattern JOURNAL = Pattern.compile("<journal-(type|datasync|buffer-timeout)>([^<]*)<");
-    private static final Duration CREATE_TIMEOUT = Duration.ofMinutes(2);
+/** Apache Artemis, configured by {@code artemis.xml}. AMQP 0-9-1 scenarios use its Core client instead. */
+record ArtemisTarget(Path checkout) implements BenchmarkTarget {
     private static final Duration START_TIMEOUT = Duration.ofMinutes(1);
-    private static final int MIN_JAVA = 17;
-    private static final int MAX_JAVA = 25;
-
-    private final Path checkout;
-    private Path home;
-    private JdkInstallation jdk;
-    private String journal = "";
-
-    ArtemisTarget(Path checkout) {
-        this.checkout = checkout;
-    }
 
     @Override
     public String name() {
@@ -42,61 +23,54 @@ final class ArtemisTarget implements BenchmarkTarget {
 
     @Override
     public String details() {
-        return ARCHIVE.version() + " on Java " + jdk.feature() + ", " + HEAP + journal;
+        return MavenLibraries.ARTEMIS_VERSION + " on Java " + Runtime.version().feature() + ", G1, " + HEAP
+                + ", NIO journal; Core client in AMQP 0-9-1 scenarios";
     }
 
     @Override
     public Optional<String> skipReason(BenchmarkScenario scenario) {
-        return scenario.skipUnless(
-                BenchmarkProtocol.AMQP091, BenchmarkProtocol.AMQP10, BenchmarkProtocol.CORE,
-                BenchmarkProtocol.OPENWIRE);
+        return scenario.skipUnless(BenchmarkProtocol.AMQP091, BenchmarkProtocol.AMQP10, BenchmarkProtocol.CORE);
     }
 
     @Override
     public void prepare(ProcessSandbox sandbox) throws BenchmarkTargetException, InterruptedException {
-        jdk = JdkInstallation.newest(MIN_JAVA, MAX_JAVA)
-                .orElseThrow(
-                        () -> new BenchmarkTargetException("Artemis requires Java " + MIN_JAVA + " to " + MAX_JAVA));
-        home = ARCHIVE.unpacked(sandbox, checkout).resolve("apache-artemis-" + ARCHIVE.version());
+        MavenLibraries.ARTEMIS.install(sandbox, checkout);
     }
 
     @Override
-    public Instance start(ProcessSandbox sandbox, int subscribers)
+    public Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
             throws BenchmarkTargetException, InterruptedException {
         int port = ProcessSandbox.freePort();
-        Path instance = sandbox.directory().resolve("artemis-instance");
-        Map<String, String> environment = Map.of("JAVA_HOME", jdk.home().toString());
-        sandbox.run(
-                "create artemis",
-                sandbox.directory(),
-                environment,
-                CREATE_TIMEOUT,
-                List.of(
-                        home.resolve("bin/artemis").toString(),
-                        "create",
-                        "--silent",
-                        "--user",
-                        "guest",
-                        "--password",
-                        "guest",
-                        "--require-login",
-                        "--host",
-                        "127.0.0.1",
-                        "--default-port",
-                        Integer.toString(port),
-                        "--no-amqp-acceptor",
-                        "--no-hornetq-acceptor",
-                        "--no-mqtt-acceptor",
-                        "--no-stomp-acceptor",
-                        "--no-web",
-                        "--java-memory",
-                        "2G",
-                        instance.toString()));
-        journal = journal(instance.resolve("etc/broker.xml"));
-        Process process = sandbox.start(
-                name(), sandbox.directory(), environment, List.of(instance.resolve("bin/artemis").toString(), "run"));
-        sandbox.awaitReady(name(), process, START_TIMEOUT, () -> responds(port));
+        Process process = launch(sandbox, port, "", List.of("-Dtls=" + scenario.isTls()));
         return new Instance(port, ProcessSandbox.processTree(process));
+    }
+
+    /** Starts a broker with more settings for {@code broker.xml}, and waits until it listens. */
+    static Process launch(ProcessSandbox sandbox, int port, String settings, List<String> jvmOptions)
+            throws BenchmarkTargetException, InterruptedException {
+        List<String> command = new ArrayList<>(List.of(
+                LoadGeneratorProcess.JAVA, "-XX:+UseG1GC", HEAP, "--enable-native-access=ALL-UNNAMED",
+                "--sun-misc-unsafe-memory-access=allow", "-Dport=" + port));
+        try {
+            Files.writeString(Files.createDirectory(sandbox.directory().resolve("etc")).resolve("broker.xml"),
+                    resource("artemis.xml").replace("<!-- more settings -->", settings));
+            // As in `artemis create`. The default would limit the journal to 300 syncs per second.
+            command.add("-Dsync.nanos=" + MachineInfo.syncNanos(sandbox.directory(), 4096));
+        } catch (IOException e) {
+            throw new BenchmarkTargetException("cannot write to " + sandbox.directory() + ": " + e.getMessage(), e);
+        }
+        command.addAll(jvmOptions);
+        command.addAll(List.of("-cp", MavenLibraries.ARTEMIS.directory() + "/*",
+                "org.apache.activemq.artemis.core.server.embedded.Main", sandbox.directory().toString()));
+        Process process = sandbox.start("artemis", sandbox.directory(), Map.of(), command);
+        sandbox.awaitReady("artemis", process, START_TIMEOUT, () -> ProcessSandbox.isListening(port));
+        return process;
+    }
+
+    static String resource(String name) throws IOException {
+        try (InputStream in = ArtemisTarget.class.getResourceAsStream(name)) {
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+        }
     }
 
     @Override
@@ -105,35 +79,7 @@ final class ArtemisTarget implements BenchmarkTarget {
             throws BenchmarkTargetException, InterruptedException {
         return scenario.protocol() != BenchmarkProtocol.AMQP091
                 ? LoadGeneratorProcess.measure(sandbox, running, scenario, timing)
-                : LoadGeneratorProcess.measure(sandbox, running, scenario, timing, home.resolve("lib"),
+                : LoadGeneratorProcess.measure(sandbox, running, scenario, timing, MavenLibraries.ARTEMIS.directory(),
                         ArtemisLoadClient.class);
-    }
-
-    /** Returns the journal settings that {@code artemis create} chose for this machine. */
-    private static String journal(Path configuration) throws BenchmarkTargetException {
-        try {
-            Matcher setting = JOURNAL.matcher(Files.readString(configuration));
-            StringBuilder journal = new StringBuilder(", journal");
-            while (setting.find()) {
-                journal.append(' ').append(setting.group(1)).append(' ').append(setting.group(2));
-            }
-            return journal.toString();
-        } catch (IOException e) {
-            throw new BenchmarkTargetException("cannot read " + configuration + ": " + e.getMessage(), e);
-        }
-    }
-
-    /** Probes the acceptor with an AMQP 1.0 protocol header. */
-    static boolean responds(int port) {
-        try (Socket socket = new Socket()) {
-            socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), PROBE_MILLIS);
-            socket.setSoTimeout(PROBE_MILLIS);
-            OutputStream out = socket.getOutputStream();
-            out.write(new byte[] {'A', 'M', 'Q', 'P', 0, 1, 0, 0});
-            out.flush();
-            return socket.getInputStream().read() >= 0;
-        } catch (IOException notYet) {
-            return false;
-        }
     }
 }

@@ -6,11 +6,11 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeoutException;
 
-/** A broker, or the TCP relay, that a benchmark can start on loopback. */
+/** A broker, or a baseline without one, that a benchmark can start on loopback. */
 sealed interface BenchmarkTarget permits SluiceMqTarget, SluiceMqClusterTarget, RabbitMqTarget,
-        RabbitMqClusterTarget, BrokerJTarget, ArtemisTarget, ActiveMqTarget, TcpRelayTarget {
+        BrokerJTarget, ArtemisTarget, ActiveMqTarget, TcpRelayTarget, DiskTarget {
 
-    /** The heap limit for every JVM-based broker. */
+    /** The heap limit for the other JVM-based brokers. */
     String HEAP = "-Xmx2g";
 
     int PROBE_MILLIS = 1_000;
@@ -28,11 +28,11 @@ sealed interface BenchmarkTarget permits SluiceMqTarget, SluiceMqClusterTarget, 
     void prepare(ProcessSandbox sandbox) throws BenchmarkTargetException, InterruptedException;
 
     /**
-     * Starts the peer with no data. Closing the sandbox stops it.
-     *
-     * @param subscribers the relay's fan-out; ignored by brokers
+     * Starts the peer with no data. Closing the sandbox stops it. For a TLS scenario, the sandbox's directory contains
+     * {@code ca.pem}, {@code server.pem}, {@code server.key} and {@code server.p12}.
      */
-    Instance start(ProcessSandbox sandbox, int subscribers) throws BenchmarkTargetException, InterruptedException;
+    Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
+            throws BenchmarkTargetException, InterruptedException;
 
     default BenchmarkMeasurement measure(ProcessSandbox sandbox, Instance running, BenchmarkScenario scenario,
             BenchmarkDuration timing)

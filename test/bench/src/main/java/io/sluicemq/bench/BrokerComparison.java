@@ -1,10 +1,13 @@
 package io.sluicemq.bench;
 
 import io.sluicemq.cli.UsageErrorHandler;
+import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.EnumMap;
@@ -34,15 +37,15 @@ import picocli.CommandLine.Spec;
         footer = {
             "",
             "Peers: sluicemq (this checkout), sluicemq-limits (with address limits that are",
-            "never reached), rabbitmq (Debian's rabbitmq-server), broker-j, artemis and",
-            "activemq (cached in ~/.cache/sluicemq-peers or $SLUICEMQ_PEERS), tcp-relay",
-            "(no broker; an upper bound), sluicemq-cluster and rabbitmq-cluster (three nodes;",
-            "RabbitMQ 4.2 needs micromamba). Missing peers are installed automatically.",
+            "never reached), rabbitmq, rabbitmq-quorum, broker-j, artemis, activemq,",
+            "sluicemq-cluster and rabbitmq-cluster (three nodes), tcp-relay and disk (upper",
+            "bounds without a broker). Missing peers are installed in ~/.cache/sluicemq-peers",
+            "or $SLUICEMQ_PEERS; RabbitMQ needs micromamba.",
             "Processes and temporary directories are cleaned up, even after Ctrl-C."
         })
 public final class BrokerComparison implements Callable<Integer> {
 
-    private static final int RUN_OVERHEAD_SECONDS = 12;
+    private static final int RUN_OVERHEAD_SECONDS = 5;
 
     @Spec
     private CommandSpec spec;
@@ -94,8 +97,11 @@ public final class BrokerComparison implements Callable<Integer> {
             defaultValue = "${sys:java.io.tmpdir}")
     private Path directory;
 
-    @Option(names = "--markdown", paramLabel = "FILE", description = "Also write the tables to a Markdown file.")
-    private Path markdown;
+    @Option(
+            names = "--report",
+            paramLabel = "DIR",
+            description = "Add the results to DIR/results.json, and write report.md and SVG charts from it.")
+    private Path reportDirectory;
 
     @Option(
             names = "--serve",
@@ -137,7 +143,7 @@ public final class BrokerComparison implements Callable<Integer> {
             }
             compare(prepared(peers), scenarios);
             return failed ? CommandLine.ExitCode.SOFTWARE : CommandLine.ExitCode.OK;
-        } catch (BenchmarkTargetException e) {
+        } catch (BenchmarkTargetException | IOException e) {
             err().println(spec.name() + ": " + e.getMessage());
             err().flush();
             return CommandLine.ExitCode.SOFTWARE;
@@ -188,12 +194,14 @@ public final class BrokerComparison implements Callable<Integer> {
                 new SluiceMqTarget(checkout),
                 new SluiceMqTarget(checkout, true),
                 new SluiceMqClusterTarget(checkout),
-                new RabbitMqTarget(),
-                new RabbitMqClusterTarget(),
+                new RabbitMqTarget("rabbitmq", 1, false),
+                new RabbitMqTarget("rabbitmq-quorum", 1, true),
+                new RabbitMqTarget("rabbitmq-cluster", BenchmarkCluster.NODES, true),
                 new BrokerJTarget(checkout),
                 new ArtemisTarget(checkout),
                 new ActiveMqTarget(checkout),
-                new TcpRelayTarget());
+                new TcpRelayTarget(),
+                new DiskTarget());
         List<BenchmarkTarget> chosen = new ArrayList<>();
         for (String name : names) {
             chosen.add(all.stream()
@@ -248,7 +256,7 @@ public final class BrokerComparison implements Callable<Integer> {
     private int serve(BenchmarkTarget peer) throws BenchmarkTargetException, InterruptedException {
         try (ProcessSandbox sandbox = sandbox()) {
             peer.prepare(sandbox);
-            BenchmarkTarget.Instance running = peer.start(sandbox, 1);
+            BenchmarkTarget.Instance running = peer.start(sandbox, BenchmarkScenario.TRANSIENT_1X1);
             print(peer.name() + " (" + peer.details() + ") on 127.0.0.1:" + running.port()
                     + ", user guest, password guest,"
                     + " process " + running.pids().getFirst() + "; Ctrl-C stops it");
@@ -277,6 +285,8 @@ public final class BrokerComparison implements Callable<Integer> {
         }
         print(runs + " runs, about " + Math.ceilDiv(runs * (warmup + seconds + RUN_OVERHEAD_SECONDS), 60) + " minutes");
         MachineInfo.busy().ifPresent(this::print);
+        var published = reportDirectory == null ? null : new ComparisonReportDirectory(reportDirectory);
+        String machine = MachineInfo.description() + "; " + MachineInfo.disk(directory) + ".";
         for (int round = 0; round < rounds; round++) {
             for (BenchmarkScenario scenario : scenarios) {
                 // Rotate the order to cancel out ordering effects.
@@ -287,19 +297,44 @@ public final class BrokerComparison implements Callable<Integer> {
                     if (interrupted) {
                         return;
                     }
-                    found.get(scenario).get(peer).add(measurement);
+                    List<BenchmarkMeasurement> measurements = found.get(scenario).get(peer);
+                    measurements.add(measurement);
                     printResult(round, scenario, peer, measurement);
+                    if (published != null) {
+                        published.put(scenario, new ScenarioResult(peer.name(), peer.details(), measurements),
+                                conditions(measurements.size(), machine));
+                    }
                 }
             }
         }
-        report(found);
+        print("");
+        print(conditions(rounds, machine));
+        found.forEach(this::printTable);
+    }
+
+    private String conditions(int measuredRounds, String machine) {
+        return (measuredRounds == 1 ? "One round" : "Medians of " + measuredRounds + " rounds") + " of " + seconds
+                + " s after " + warmup + " s of warm-up, " + LocalDate.now(ZoneOffset.UTC) + ". " + machine;
     }
 
     private BenchmarkMeasurement measure(BenchmarkTarget peer, BenchmarkScenario scenario) throws InterruptedException {
-        try (ProcessSandbox sandbox = sandbox()) {
-            BenchmarkTarget.Instance running = peer.start(sandbox, scenario.subscribers());
-            return peer.measure(sandbox, running, scenario, new BenchmarkDuration(warmup, seconds));
-        } catch (BenchmarkTargetException e) {
+        try (ProcessSandbox sandbox = sandbox(); var idle = new IdleConnectionSet()) {
+            if (scenario.isTls()) {
+                TestCertificates certificates = TestCertificates.in(sandbox.directory());
+                certificates.certificate("ca");
+                certificates.certificate("server");
+                certificates.key("server");
+                certificates.keyStore("server");
+            }
+            BenchmarkTarget.Instance running = peer.start(sandbox, scenario);
+            idle.open(running.port(), scenario.idleConnections());
+            BenchmarkMeasurement measurement =
+                    peer.measure(sandbox, running, scenario, new BenchmarkDuration(warmup, seconds));
+            idle.verifyOpen();
+            // The data is discarded, so a clean shutdown would only take time.
+            running.pids().forEach(pid -> ProcessHandle.of(pid).ifPresent(ProcessHandle::destroyForcibly));
+            return measurement;
+        } catch (BenchmarkTargetException | IOException e) {
             return BenchmarkMeasurement.failed(e.getMessage());
         }
     }
@@ -308,11 +343,11 @@ public final class BrokerComparison implements Callable<Integer> {
             BenchmarkMeasurement measurement) {
         if (measurement.problem() != null) {
             failed = true;
-            print(String.format("round %d  %-16s %-10s failed: %s",
+            print(String.format("round %d  %-17s %-16s failed: %s",
                     round + 1, scenario.label(), peer.name(), measurement.problem()));
         } else {
             print(String.format(
-                    "round %d  %-16s %-10s published %,9.0f/s  consumed %,9.0f/s  %6.2f µs CPU  p99 %,8.2f ms",
+                    "round %d  %-17s %-16s published %,9.0f/s  consumed %,9.0f/s  %6.2f µs CPU  p99 %,8.2f ms",
                     round + 1,
                     scenario.label(),
                     peer.name(),
@@ -323,33 +358,13 @@ public final class BrokerComparison implements Callable<Integer> {
         }
     }
 
-    private void report(Map<BenchmarkScenario, Map<BenchmarkTarget, List<BenchmarkMeasurement>>> found)
-            throws IOException {
-        StringBuilder document = new StringBuilder();
-        String machine = MachineInfo.description();
-        String disk = MachineInfo.disk(directory);
-        String runs = "Medians of " + rounds + " rounds of " + seconds + " s after " + warmup + " s of warm-up.";
+    private void printTable(BenchmarkScenario scenario, Map<BenchmarkTarget, List<BenchmarkMeasurement>> ofScenario) {
+        List<ScenarioResult> results = new ArrayList<>();
+        ofScenario.forEach(
+                (peer, measurements) -> results.add(new ScenarioResult(peer.name(), peer.details(), measurements)));
         print("");
-        print(machine);
-        print(disk);
-        print(runs);
-        document.append(machine).append("; ").append(disk).append(".\n").append(runs).append("\n");
-        found.forEach((scenario, ofScenario) -> {
-            List<ScenarioResult> results = new ArrayList<>();
-            ofScenario.forEach(
-                    (peer, measurements) -> results.add(new ScenarioResult(peer.name(), peer.details(), measurements)));
-            print("");
-            print(scenario.label() + ": " + scenario.description());
-            print(ComparisonReport.text(results));
-            ComparisonReport.summary(results).ifPresent(this::print);
-            document.append("\n### ").append(scenario.label()).append("\n\n").append(scenario.description());
-            document.append(".\n\n").append(ComparisonReport.markdown(results)).append("\n");
-            ComparisonReport.summary(results).ifPresent(verdict -> document.append("\n").append(verdict).append("\n"));
-            document.append("\n");
-            ComparisonReport.notes(results).forEach(note -> document.append("- ").append(note).append("\n"));
-        });
-        if (markdown != null) {
-            Files.writeString(markdown, document);
-        }
+        print(scenario.label() + ": " + scenario.description());
+        print(ComparisonReport.text(results));
+        ComparisonReport.summary(results).ifPresent(this::print);
     }
 }

@@ -74,7 +74,9 @@ final class BrokerJTarget implements BenchmarkTarget {
 
     @Override
     public Optional<String> skipReason(BenchmarkScenario scenario) {
-        return scenario.skipUnless(BenchmarkProtocol.AMQP091, BenchmarkProtocol.AMQP10, BenchmarkProtocol.AMQP010);
+        return scenario.isTls()
+                ? Optional.of("TLS is not configured")
+                : scenario.skipUnless(BenchmarkProtocol.AMQP091, BenchmarkProtocol.AMQP10, BenchmarkProtocol.AMQP010);
     }
 
     @Override
@@ -86,7 +88,7 @@ final class BrokerJTarget implements BenchmarkTarget {
     }
 
     @Override
-    public Instance start(ProcessSandbox sandbox, int subscribers)
+    public Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
             throws BenchmarkTargetException, InterruptedException {
         int port = ProcessSandbox.freePort();
         Path work = sandbox.directory().resolve("work");

@@ -15,7 +15,7 @@ final class ComparisonReport {
     /** The baseline for ratios, if present. */
     private static final List<String> OURS = List.of("sluicemq", SluiceMqClusterTarget.NAME);
 
-    private static final String RELAY = "tcp-relay";
+    private static final List<String> BASELINES = List.of("tcp-relay", DiskTarget.NAME);
 
     private static final List<String> HEADING = List.of(
             "broker",
@@ -56,14 +56,6 @@ final class ComparisonReport {
     private static String pad(String cell, int width, boolean left) {
         String blanks = " ".repeat(width - cell.length());
         return left ? cell + blanks : blanks + cell;
-    }
-
-    static String markdown(List<ScenarioResult> results) {
-        List<String> lines = new ArrayList<>();
-        lines.add("| " + String.join(" | ", HEADING) + " |");
-        lines.add("| --- |" + " ---: |".repeat(HEADING.size() - 1));
-        rows(results).forEach(row -> lines.add("| " + String.join(" | ", row) + " |"));
-        return String.join("\n", lines);
     }
 
     private static List<List<String>> rows(List<ScenarioResult> results) {
@@ -108,7 +100,8 @@ final class ComparisonReport {
                 .filter(each -> OURS.contains(each.peer()) && each.hasResults())
                 .findFirst();
         List<ScenarioResult> others = results.stream()
-                .filter(each -> !OURS.contains(each.peer()) && !each.peer().equals(RELAY) && each.hasResults())
+                .filter(each -> !each.peer().startsWith("sluicemq") && !BASELINES.contains(each.peer()))
+                .filter(ScenarioResult::hasResults)
                 .toList();
         if (ours.isEmpty() || others.isEmpty()) {
             return Optional.empty();
@@ -141,21 +134,11 @@ final class ComparisonReport {
         return ratio(ours.median(metric), other.median(metric));
     }
 
-    /** Lists each peer's configuration and failures. */
-    static List<String> notes(List<ScenarioResult> results) {
-        List<String> notes = new ArrayList<>();
-        for (ScenarioResult result : results) {
-            notes.add(result.peer() + ": " + result.details());
-            result.problems().forEach(problem -> notes.add(result.peer() + ": a round failed: " + problem));
-        }
-        return notes;
-    }
-
-    private static String number(double value) {
+    static String number(double value) {
         return String.format(Locale.ROOT, "%,.0f", value);
     }
 
-    private static String decimal(double value) {
+    static String decimal(double value) {
         return String.format(Locale.ROOT, value < 10 ? "%.2f" : "%,.1f", value);
     }
 

@@ -101,7 +101,7 @@ public final class LinkBenchmark implements Callable<Integer> {
         withArtemis((a, b) -> {
             for (String mode : LinkedArtemis.FEDERATION_MODES) {
                 new DualFederationScenario(a, b, results, prefetch, repeats)
-                        .run("Artemis " + LinkedArtemis.VERSION + ", " + mode, mode);
+                        .run("Artemis " + MavenLibraries.ARTEMIS_VERSION + ", " + mode, mode);
             }
         });
     }
@@ -116,7 +116,7 @@ public final class LinkBenchmark implements Callable<Integer> {
                     rates.add(bridgeRate("SluiceMQ", a, b));
                 });
         withArtemis((a, b) -> results.require(
-                rates.getFirst() >= 2 * bridgeRate("Artemis " + LinkedArtemis.VERSION + ", core bridge", a, b),
+                rates.getFirst() >= 2 * bridgeRate("Artemis " + MavenLibraries.ARTEMIS_VERSION + ", core bridge", a, b),
                 "the bridge has twice the rate of the Artemis core bridge"));
     }
 
@@ -169,7 +169,7 @@ public final class LinkBenchmark implements Callable<Integer> {
             return;
         }
         try (ProcessSandbox sandbox = sandbox()) {
-            LinkedArtemis.LIBRARIES.install(sandbox, checkout);
+            MavenLibraries.ARTEMIS.install(sandbox, checkout);
         }
         int portA = ProcessSandbox.freePort();
         int portB = ProcessSandbox.freePort();

@@ -1,9 +1,6 @@
 package io.sluicemq.bench;
 
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import javax.management.ObjectName;
@@ -15,16 +12,10 @@ import org.apache.activemq.artemis.api.core.client.ActiveMQClient;
 /** An Artemis process with the links of {@code artemis-links.xml}, observed through JMX. */
 final class LinkedArtemis implements LinkedNode {
 
-    static final String VERSION = "2.57.0";
-
     /** The federated queues, each named after its mode. */
     static final List<String> FEDERATION_MODES = List.of("amqp-default", "amqp-pull", "core-pull");
 
-    static final MavenLibraries LIBRARIES = new MavenLibraries("artemis-" + VERSION, List.of(
-            "org.apache.artemis:artemis-server:" + VERSION, "org.apache.artemis:artemis-amqp-protocol:" + VERSION));
-
     private static final String JMX = "-Dcom.sun.management.jmxremote.";
-    private static final String JAVA = Path.of(System.getProperty("java.home"), "bin", "java").toString();
 
     private final ProcessSandbox sandbox;
     private final int port;
@@ -34,25 +25,12 @@ final class LinkedArtemis implements LinkedNode {
     LinkedArtemis(ProcessSandbox sandbox, String name, int port, int peerPort) throws Exception {
         this.sandbox = sandbox;
         this.port = port;
-        copyResource("artemis-links.xml",
-                Files.createDirectory(sandbox.directory().resolve("etc")).resolve("broker.xml"));
         int jmxPort = ProcessSandbox.freePort();
-        process = sandbox.start("artemis", sandbox.directory(), Map.of(), List.of(
-                JAVA, BenchmarkTarget.HEAP, "--enable-native-access=ALL-UNNAMED",
-                "--sun-misc-unsafe-memory-access=allow",
+        process = ArtemisTarget.launch(sandbox, port, ArtemisTarget.resource("artemis-links.xml"), List.of(
                 JMX + "host=127.0.0.1", JMX + "port=" + jmxPort, JMX + "authenticate=false", JMX + "ssl=false",
-                "-Djava.rmi.server.hostname=127.0.0.1",
-                "-Dnode=" + name, "-Dport=" + port, "-Dpeer.port=" + peerPort, "-cp", LIBRARIES.directory() + "/*",
-                "org.apache.activemq.artemis.core.server.embedded.Main", sandbox.directory().toString()));
-        sandbox.awaitReady("artemis", process, LinkResults.TIMEOUT, () -> ArtemisTarget.responds(port));
+                "-Djava.rmi.server.hostname=127.0.0.1", "-Dnode=" + name, "-Dpeer.port=" + peerPort));
         management = JMXConnectorFactory.connect(
                 new JMXServiceURL("service:jmx:rmi:///jndi/rmi://127.0.0.1:" + jmxPort + "/jmxrmi"));
-    }
-
-    private static void copyResource(String name, Path target) throws IOException {
-        try (InputStream in = LinkedArtemis.class.getResourceAsStream(name)) {
-            Files.copy(in, target);
-        }
     }
 
     @Override
@@ -87,7 +65,8 @@ final class LinkedArtemis implements LinkedNode {
     @Override
     public void fill(String queue, int count) throws Exception {
         sandbox.run("fill artemis", sandbox.directory(), Map.of(), LinkResults.TIMEOUT, List.of(
-                JAVA, "-XX:TieredStopAtLevel=1", "-cp", LIBRARIES + "/*:" + System.getProperty("java.class.path"),
+                LoadGeneratorProcess.JAVA, "-XX:TieredStopAtLevel=1", "-cp",
+                MavenLibraries.ARTEMIS.directory() + "/*:" + System.getProperty("java.class.path"),
                 CoreProducer.class.getName(), "tcp://127.0.0.1:" + port, queue, Integer.toString(count)));
     }
 

@@ -14,6 +14,8 @@ import tools.jackson.databind.json.JsonMapper;
 /** Runs {@code sluicemq bench} in a separate process. */
 final class LoadGeneratorProcess {
 
+    static final String JAVA = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+
     private static final String NAME = "bench";
     private static final int DRAIN_SECONDS = 5;
     private static final int SLACK_SECONDS = 90;
@@ -27,7 +29,7 @@ final class LoadGeneratorProcess {
 
     private static List<String> java(String librariesBefore, Class<?> main, List<String> arguments) {
         List<String> command = new ArrayList<>(List.of(
-                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                JAVA,
                 "-XX:+UseSerialGC",
                 "-Xmx512m",
                 "-cp",
@@ -75,7 +77,7 @@ final class LoadGeneratorProcess {
         List<String> arguments = new ArrayList<>(options);
         arguments.addAll(List.of(
                 "--uri",
-                "amqp://guest:guest@127.0.0.1:" + running.port(),
+                (options.contains("--ca") ? "amqps" : "amqp") + "://guest:guest@127.0.0.1:" + running.port(),
                 "--pid",
                 running.pids().stream().map(String::valueOf).collect(Collectors.joining(",")),
                 "--warmup",

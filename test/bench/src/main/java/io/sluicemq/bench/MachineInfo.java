@@ -66,14 +66,20 @@ final class MachineInfo {
     /** Describes the file system and the latency of overwriting and syncing 64 KiB. */
     static String disk(Path directory) throws IOException {
         FileStore store = Files.getFileStore(directory);
+        return String.format(Locale.ROOT, "disk: %s on %s; 64 KiB written and synced in %.2f ms (median of %d)",
+                store.type(), store.name(), syncNanos(directory, SYNC_BYTES) / 1e6, SYNCS);
+    }
+
+    /** Returns the median time to overwrite and sync a block. */
+    static long syncNanos(Path directory, int bytes) throws IOException {
         long[] nanos = new long[SYNCS];
         Path file = Files.createTempFile(directory, "sluicemq-compare-", ".sync");
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-            ByteBuffer block = ByteBuffer.allocateDirect(SYNC_BYTES);
+            ByteBuffer block = ByteBuffer.allocateDirect(bytes);
             for (int i = -SYNCS; i < SYNCS; i++) {
                 // The first pass extends the file and is not timed, because journal segments are preallocated.
                 long start = System.nanoTime();
-                channel.write(block.clear(), (long) Math.floorMod(i, SYNCS) * SYNC_BYTES);
+                channel.write(block.clear(), (long) Math.floorMod(i, SYNCS) * bytes);
                 channel.force(false);
                 if (i >= 0) {
                     nanos[i] = System.nanoTime() - start;
@@ -83,12 +89,6 @@ final class MachineInfo {
             Files.delete(file);
         }
         Arrays.sort(nanos);
-        return String.format(
-                Locale.ROOT,
-                "disk: %s on %s; 64 KiB written and synced in %.2f ms (median of %d)",
-                store.type(),
-                store.name(),
-                nanos[SYNCS / 2] / 1e6,
-                SYNCS);
+        return nanos[SYNCS / 2];
     }
 }

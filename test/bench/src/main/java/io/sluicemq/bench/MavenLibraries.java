@@ -4,18 +4,25 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** Artifacts ({@code group:artifact:version}) that are downloaded with their dependencies and cached. */
 record MavenLibraries(String name, List<String> artifacts) {
     static final String ACTIVEMQ_VERSION = "6.3.3";
+    static final String ARTEMIS_VERSION = "2.57.0";
 
     static final MavenLibraries QPID_CLIENT = new MavenLibraries("qpid-client-6.4.0",
             List.of("org.apache.qpid:qpid-client:6.4.0", "org.apache.geronimo.specs:geronimo-jms_1.1_spec:1.1.1"));
-    static final MavenLibraries ARTEMIS_CLIENT =
-            new MavenLibraries("artemis-client-2.57.0", List.of("org.apache.artemis:artemis-jakarta-client:2.57.0"));
+    static final MavenLibraries ARTEMIS_CLIENT = artemis("artemis-client", "jakarta-client");
+    static final MavenLibraries ARTEMIS = artemis("artemis-broker", "server", "amqp-protocol");
     /** The broker and its client. */
     static final MavenLibraries ACTIVEMQ = new MavenLibraries(
             "activemq-" + ACTIVEMQ_VERSION, List.of("org.apache.activemq:activemq-kahadb-store:" + ACTIVEMQ_VERSION));
+
+    private static MavenLibraries artemis(String name, String... modules) {
+        return new MavenLibraries(name + "-" + ARTEMIS_VERSION,
+                Stream.of(modules).map(each -> "org.apache.artemis:artemis-" + each + ":" + ARTEMIS_VERSION).toList());
+    }
 
     Path directory() {
         return BrokerDistribution.cache().resolve(name + "-lib");

@@ -5,115 +5,134 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Debian's rabbitmq-server with default settings and no plugins, isolated from any system node. */
+/**
+ * RabbitMQ 4.2 from conda-forge with default settings and no plugins, isolated from any system node. Clients connect to
+ * the last node, which leads the quorum queues that they declare.
+ */
 final class RabbitMqTarget implements BenchmarkTarget {
-
-    private static final Path PACKAGE = Path.of("/usr/lib/rabbitmq/lib");
-    private static final Path POLICY = Path.of("/usr/sbin/policy-rc.d");
     private static final Duration INSTALL_TIMEOUT = Duration.ofMinutes(10);
     private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
 
-    private Path home;
+    private final Path prefix = BrokerDistribution.cache().resolve("rabbitmq-4.2");
+    private final Path bin = prefix.resolve("bin");
+    private final String name;
+    private final int nodes;
+    private final boolean quorum;
+    private String version = "";
+
+    RabbitMqTarget(String name, int nodes, boolean quorum) {
+        this.name = name;
+        this.nodes = nodes;
+        this.quorum = quorum;
+    }
 
     @Override
     public String name() {
-        return "rabbitmq";
+        return name;
     }
 
     @Override
     public String details() {
-        return home.getFileName().toString().replace("rabbitmq_server-", "") + " from Debian, defaults, no plugins";
+        return version + " from conda-forge, " + (nodes > 1 ? nodes + " nodes, " : "") + (quorum ? "quorum" : "classic")
+                + " queues, default settings, no plugins";
     }
 
     @Override
     public Optional<String> skipReason(BenchmarkScenario scenario) {
-        return scenario.protocol() == BenchmarkProtocol.AMQP10
-                ? Optional.of("before version 4, AMQP 1.0 requires a plugin with different queue addresses")
-                : scenario.skipUnless(BenchmarkProtocol.AMQP091);
+        return quorum && !scenario.isPersistent()
+                ? Optional.of("quorum queues are always persistent")
+                : scenario.skipUnless(BenchmarkProtocol.AMQP091, BenchmarkProtocol.AMQP10);
     }
 
     @Override
     public void prepare(ProcessSandbox sandbox) throws BenchmarkTargetException, InterruptedException {
-        Optional<Path> installed = installed();
-        if (installed.isEmpty()) {
-            install(sandbox);
-            installed = installed();
+        if (!Files.exists(prefix)) {
+            sandbox.run("micromamba", sandbox.directory(), Map.of(), INSTALL_TIMEOUT, List.of(
+                    "micromamba", "create", "-y", "-q", "-p", prefix.toString(), "-c", "conda-forge",
+                    "rabbitmq-server=4.2"));
         }
-        home = installed
-                .orElseThrow(() -> new BenchmarkTargetException("rabbitmq-server is installed, but not in " + PACKAGE));
-    }
-
-    private static Optional<Path> installed() throws BenchmarkTargetException {
-        if (!Files.isDirectory(PACKAGE)) {
-            return Optional.empty();
-        }
-        try (Stream<Path> versions = Files.list(PACKAGE)) {
-            return versions.filter(each -> Files.isExecutable(each.resolve("sbin/rabbitmq-server")))
-                    .max(Path::compareTo);
+        try (Stream<Path> packages = Files.list(prefix.resolve("conda-meta"))) {
+            version = packages.map(each -> each.getFileName().toString())
+                    .filter(each -> each.startsWith("rabbitmq-server-"))
+                    .findFirst()
+                    .orElseThrow(() -> new IOException("rabbitmq-server is missing"))
+                    .split("-")[2];
         } catch (IOException e) {
-            throw new BenchmarkTargetException("cannot read " + PACKAGE + ": " + e.getMessage(), e);
+            throw new BenchmarkTargetException("incomplete installation in " + prefix + ": " + e.getMessage(), e);
         }
-    }
-
-    /** Installs the package without starting or enabling its service. */
-    private static void install(ProcessSandbox sandbox) throws BenchmarkTargetException, InterruptedException {
-        if (!"root".equals(System.getProperty("user.name")) || !Files.isExecutable(Path.of("/usr/bin/apt-get"))) {
-            throw new BenchmarkTargetException("rabbitmq-server is not installed; on Debian: sudo apt-get install"
-                    + " --no-install-recommends rabbitmq-server && sudo systemctl disable --now rabbitmq-server");
-        }
-        sandbox.run(
-                "install rabbitmq-server",
-                sandbox.directory(),
-                Map.of("DEBIAN_FRONTEND", "noninteractive", "POLICY", POLICY.toString()),
-                INSTALL_TIMEOUT,
-                List.of("/bin/sh", "-ec", """
-                        if [ ! -e "$POLICY" ]; then
-                            trap 'rm -f "$POLICY"' EXIT
-                            printf '#!/bin/sh\\nexit 101\\n' > "$POLICY"
-                            chmod 755 "$POLICY"
-                        fi
-                        apt-get update -qq
-                        apt-get install -y -qq --no-install-recommends rabbitmq-server
-                        if command -v systemctl > /dev/null; then
-                            systemctl disable rabbitmq-server
-                        fi
-                        """));
     }
 
     @Override
-    public Instance start(ProcessSandbox sandbox, int subscribers)
+    public Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
             throws BenchmarkTargetException, InterruptedException {
-        int port = ProcessSandbox.freePort();
-        Map<String, String> environment = environment(sandbox, port, startPortMapper(sandbox, "epmd"), "");
-        Process process = sandbox.start(
-                name(), sandbox.directory(), environment, List.of(home.resolve("sbin/rabbitmq-server").toString()));
-        sandbox.awaitReady(name(), process, START_TIMEOUT, () -> BenchmarkTarget.acceptsClients(port));
-        return new Instance(port, ProcessSandbox.processTree(process));
+        // A port mapper that a node started itself would outlive the node.
+        int mapperPort = ProcessSandbox.freePort();
+        sandbox.start("epmd", sandbox.directory(), Map.of(),
+                List.of(bin + "/epmd", "-port", Integer.toString(mapperPort), "-address", "127.0.0.1"));
+        List<Long> pids = new ArrayList<>();
+        var members = new StringBuilder("cluster_formation.peer_discovery_backend = classic_config\n");
+        Map<String, String> environment = Map.of();
+        int clientPort = 0;
+        // Each node joins those that are already running.
+        for (int node = 1; node <= nodes; node++) {
+            int port = ProcessSandbox.freePort();
+            clientPort = scenario.isTls() ? ProcessSandbox.freePort() : port;
+            members.append("cluster_formation.classic_config.nodes.%d = %s%n".formatted(node, nodeName(port)));
+            String config = (nodes > 1 ? members.toString() : "") + (scenario.isTls() ? tls(sandbox, clientPort) : "");
+            environment = environment(sandbox, port, mapperPort, config);
+            String log = name + "-" + node;
+            Process process = sandbox.start(log, sandbox.directory(), environment, List.of(bin + "/rabbitmq-server"));
+            int listener = clientPort;
+            sandbox.awaitReady(log, process, START_TIMEOUT,
+                    () -> BenchmarkTarget.acceptsClients(port) && ProcessSandbox.isListening(listener));
+            pids.addAll(ProcessSandbox.processTree(process));
+        }
+        if (nodes > 1) {
+            sandbox.run("rabbitmqctl", sandbox.directory(), environment, START_TIMEOUT,
+                    List.of(bin + "/rabbitmqctl", "await_online_nodes", Integer.toString(nodes)));
+        }
+        return new Instance(clientPort, pids);
     }
 
-    /** Returns the mapper's port. A mapper that a node started itself would outlive the node. */
-    static int startPortMapper(ProcessSandbox sandbox, String epmd) throws BenchmarkTargetException {
-        int port = ProcessSandbox.freePort();
-        List<String> command = List.of(epmd, "-port", Integer.toString(port), "-address", "127.0.0.1");
-        sandbox.start("epmd", sandbox.directory(), Map.of(), command);
-        return port;
+    private static String tls(ProcessSandbox sandbox, int port) {
+        return """
+                listeners.ssl.1 = 127.0.0.1:%d
+                ssl_options.cacertfile = %2$s/ca.pem
+                ssl_options.certfile = %2$s/server.pem
+                ssl_options.keyfile = %2$s/server.key
+                ssl_options.verify = verify_none
+                """.formatted(port, sandbox.directory());
     }
 
-    static String nodeName(int port) {
+    @Override
+    public BenchmarkMeasurement measure(
+            ProcessSandbox sandbox, Instance running, BenchmarkScenario scenario, BenchmarkDuration timing)
+            throws BenchmarkTargetException, InterruptedException {
+        List<String> options = new ArrayList<>(scenario.options());
+        if (quorum) {
+            options.add("--queue-args=x-queue-type=quorum");
+        }
+        return LoadGeneratorProcess.result(sandbox, LoadGeneratorProcess.begin(sandbox, running, options, timing),
+                timing);
+    }
+
+    private static String nodeName(int port) {
         return "sluicemq-compare-" + port + "@localhost";
     }
 
-    /** Writes a node's configuration and returns its modifiable environment. */
-    static Map<String, String> environment(ProcessSandbox sandbox, int port, int mapperPort, String config)
+    /** Writes a node's configuration and returns its environment. */
+    private Map<String, String> environment(ProcessSandbox sandbox, int port, int mapperPort, String config)
             throws BenchmarkTargetException {
         Path directory = sandbox.directory();
         Map<String, String> environment = new HashMap<>();
+        environment.put("PATH", bin + ":" + System.getenv("PATH"));
         environment.put("HOME", directory.toString());
         environment.put("ERL_EPMD_PORT", Integer.toString(mapperPort));
         environment.put("RABBITMQ_NODENAME", nodeName(port));

@@ -20,12 +20,12 @@ final class SluiceMqClusterTarget implements BenchmarkTarget {
 
     @Override
     public String details() {
-        return single.details().replace(HEAP, "three nodes, each with " + BenchmarkCluster.HEAP);
+        return single.version() + ", 3 nodes, each with " + BenchmarkCluster.HEAP;
     }
 
     @Override
     public Optional<String> skipReason(BenchmarkScenario scenario) {
-        return Optional.empty();
+        return scenario.isTls() ? Optional.of("TLS is not configured") : Optional.empty();
     }
 
     @Override
@@ -34,7 +34,7 @@ final class SluiceMqClusterTarget implements BenchmarkTarget {
     }
 
     @Override
-    public Instance start(ProcessSandbox sandbox, int subscribers)
+    public Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
             throws BenchmarkTargetException, InterruptedException {
         var cluster = new BenchmarkCluster(sandbox, single.launcher());
         return new Instance(cluster.port(cluster.awaitLeader()), cluster.pids());

@@ -8,6 +8,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** SluiceMQ from this checkout, optionally with unreachable address limits to measure the cost of accounting. */
 final class SluiceMqTarget implements BenchmarkTarget {
@@ -42,7 +44,16 @@ final class SluiceMqTarget implements BenchmarkTarget {
 
     @Override
     public String details() {
-        return version + ", " + HEAP;
+        String jvmOptions = Stream.of("JAVA_OPTS", "SLUICEMQ_JAVA_OPTS")
+                .map(name -> System.getenv().getOrDefault(name, ""))
+                .collect(Collectors.joining(" "))
+                .strip();
+        return version + ", " + (jvmOptions.isEmpty() ? "default settings" : jvmOptions)
+                + (limited ? ", address limits" : "");
+    }
+
+    String version() {
+        return version;
     }
 
     @Override
@@ -71,16 +82,20 @@ final class SluiceMqTarget implements BenchmarkTarget {
     }
 
     @Override
-    public Instance start(ProcessSandbox sandbox, int subscribers)
+    public Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
             throws BenchmarkTargetException, InterruptedException {
         int port = ProcessSandbox.freePort();
-        Process process = launch(sandbox, port, sandbox.directory().resolve("data"), HEAP, options(sandbox));
-        sandbox.awaitReady(name(), process, START_TIMEOUT, () -> BenchmarkTarget.acceptsClients(port));
-        return new Instance(port, ProcessSandbox.processTree(process));
-    }
-
-    private List<String> options(ProcessSandbox sandbox) throws BenchmarkTargetException {
-        return limited ? List.of("--config", sandbox.write("limits.yaml", LIMITS).toString()) : List.of();
+        int clientPort = scenario.isTls() ? ProcessSandbox.freePort() : port;
+        String tls = ", tls: {port: " + clientPort + ", tls: {certificate: server.pem, key: server.key}}";
+        Path config = sandbox.write("sluicemq.yaml", """
+                listeners: {amqp: {port: %d}%s}
+                http: {port: 0}
+                %s""".formatted(port, scenario.isTls() ? tls : "", limited ? LIMITS : ""));
+        Process process = sandbox.start(name(), sandbox.directory(), Map.of(),
+                List.of(launcher().toString(), "serve", "--config", config.toString(), "--data", "data"));
+        sandbox.awaitReady(name(), process, START_TIMEOUT,
+                () -> BenchmarkTarget.acceptsClients(port) && ProcessSandbox.isListening(clientPort));
+        return new Instance(clientPort, ProcessSandbox.processTree(process));
     }
 
     /**

@@ -33,7 +33,7 @@ final class TcpRelayTarget implements BenchmarkTarget {
     }
 
     @Override
-    public Instance start(ProcessSandbox sandbox, int subscribers)
+    public Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
             throws BenchmarkTargetException, InterruptedException {
         int port = ProcessSandbox.freePort();
         Process process = sandbox.start(
@@ -41,7 +41,7 @@ final class TcpRelayTarget implements BenchmarkTarget {
                 sandbox.directory(),
                 Map.of(),
                 LoadGeneratorProcess.java(TcpRelay.class,
-                        List.of(Integer.toString(port), Integer.toString(subscribers))));
+                        List.of(Integer.toString(port), Integer.toString(scenario.subscribers()))));
         sandbox.awaitReady(name(), process, START_TIMEOUT, () -> isReady(sandbox));
         return new Instance(port, List.of(process.pid()));
     }

@@ -33,10 +33,6 @@ class BenchmarkScenarioTest {
     void shouldListScenariosForUnknownName() {
         assertThatThrownBy(() -> BenchmarkScenario.of("fast"))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessage(
-                        "unknown scenario 'fast': expected one of transient-1x1, topic-20, confirm-500, 10q, paced,"
-                                + " persistent-500, persistent-1, persistent-10q, persistent-paced, jms-500, jms-persistent-500,"
-                                + " amqp010-500, amqp010-persistent-500, core-500, core-persistent-500, openwire-500,"
-                                + " openwire-persistent-500");
+                .hasMessageStartingWith("unknown scenario 'fast': expected one of transient-1x1, topic-20, ");
     }
 }

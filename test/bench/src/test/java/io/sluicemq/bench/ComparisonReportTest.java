@@ -2,9 +2,15 @@ package io.sluicemq.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.Stream;
+import javax.xml.parsers.DocumentBuilderFactory;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.w3c.dom.Element;
 
 class ComparisonReportTest {
 
@@ -64,13 +70,24 @@ class ComparisonReportTest {
     }
 
     @Test
-    void shouldWriteTheSameCellsInMarkdown() {
-        List<String> lines = ComparisonReport.markdown(List.of(ours)).lines().toList();
+    void shouldAddInvocationsToOneReport(@TempDir Path directory) throws Exception {
+        var first = new ComparisonReportDirectory(directory);
+        first.put(BenchmarkScenario.CONFIRM_500, result("sluicemq", 99, 1), "Superseded.");
+        first.put(BenchmarkScenario.CONFIRM_500, rabbit, "First.");
+        var second = new ComparisonReportDirectory(directory);
+        second.put(BenchmarkScenario.CONFIRM_500, ours, "Second.");
+        second.put(BenchmarkScenario.PACED,
+                new ScenarioResult("broker-j", "9.2.1", List.of(BenchmarkMeasurement.failed("no port"))), "Second.");
 
-        assertThat(lines).hasSize(3);
-        assertThat(lines.get(0)).startsWith("| broker | published/s |");
-        assertThat(lines.get(1)).isEqualTo("| --- |" + " ---: |".repeat(13));
-        assertThat(lines.get(2)).startsWith("| sluicemq | 100,001 | - | 100,000 | 90,000 – 110,000 | 1.00 | 6.00 |");
+        assertThat(Files.readString(directory.resolve("report.md")))
+                .contains("| sluicemq | 100,000 | 6.00 | 1.25 | 3.25 | 64 |\n| rabbitmq | 45,000 | 30.0 |")
+                .contains("(confirm-500.svg)", "First.", "A round of broker-j failed: no port", "- broker-j: 9.2.1")
+                .doesNotContain("Superseded.", "paced.svg");
+        var bars = DocumentBuilderFactory.newInstance().newDocumentBuilder()
+                .parse(directory.resolve("confirm-500.svg").toFile())
+                .getElementsByTagName("rect");
+        assertThat(Stream.of(0, 1).map(row -> ((Element) bars.item(row)).getAttribute("width")))
+                .containsExactly("112", "51");
     }
 
     @Test
@@ -104,12 +121,10 @@ class ComparisonReportTest {
     }
 
     @Test
-    void shouldOmitFailedPeerAndReportReason() {
+    void shouldOmitFailedPeer() {
         ScenarioResult failed =
                 new ScenarioResult("broker-j", "9.2.1", List.of(BenchmarkMeasurement.failed("no port")));
 
         assertThat(ComparisonReport.text(List.of(ours, failed))).doesNotContain("broker-j");
-        assertThat(ComparisonReport.notes(List.of(failed)))
-                .containsExactly("broker-j: 9.2.1", "broker-j: a round failed: no port");
     }
 }

@@ -10,7 +10,7 @@ class TcpRelayTest {
     void shouldCopyAProducersMessagesToEachOfTwentyConsumers() throws Exception {
         TcpRelayTarget peer = new TcpRelayTarget();
         try (ProcessSandbox sandbox = new ProcessSandbox()) {
-            BenchmarkTarget.Instance relay = peer.start(sandbox, BenchmarkScenario.TOPIC_20.subscribers());
+            BenchmarkTarget.Instance relay = peer.start(sandbox, BenchmarkScenario.TOPIC_20);
 
             BenchmarkMeasurement measurement =
                     peer.measure(sandbox, relay, BenchmarkScenario.TOPIC_20, new BenchmarkDuration(0, 1));
