@@ -8,6 +8,7 @@
   </appender>
   <!-- These clients log every lost connection as an error. -->
   <logger name="org.apache.qpid" level="OFF"/>
+  <logger name="org.apache.activemq" level="OFF"/>
   <logger name="com.rabbitmq" level="OFF"/>
   <root level="ERROR">
     <appender-ref ref="console"/>

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
@@ -34,6 +35,14 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
 
     /** From this many rounds on, an AOT cache with the cluster's classes saves more time than it costs. */
     private static final int ROUNDS_FOR_TRAINING = 15;
+
+    private static final HistoryWorkload.Profile LOAD = new HistoryWorkload.Profile(
+            Map.of(
+                    "amqp091", Amqp091HistoryClient::new,
+                    "amqp10", JakartaHistoryClient::amqp10,
+                    "amqp010", Amqp010HistoryClient::new),
+            150,
+            Integer.MAX_VALUE);
 
     @Option(names = "--rounds", description = "Number of faults.")
     private int rounds = 300;
@@ -68,10 +77,10 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
         out.println("Running in " + directory + " with seed " + seed);
         var random = new Random(seed);
         try (var cluster = new ClusterProcesses(directory, Duration.ofMillis(electionMillis));
-                var workload = new HistoryWorkload(cluster)) {
+                var workload = new HistoryWorkload(cluster, LOAD)) {
             start(cluster, workload, random, aotCache == null ? directory.resolve("node.aot") : aotCache);
             runRounds(cluster, workload, random);
-            checkLogs(cluster);
+            cluster.checkLogs();
         } catch (AssertionError violation) {
             violation.printStackTrace(out);
             out.println("FAILED; the data directories and logs are in " + directory);
@@ -94,17 +103,7 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
             cluster.useCommand(Files.exists(cache) ? cached : KillableBrokerProcess.command());
         }
         cluster.startAll();
-        for (String node : ClusterProcesses.NODES) {
-            cluster.await("node " + node + " starts", () -> cluster.status(node).has("state"));
-        }
-        cluster.await("node a creates the cluster", () -> cluster.status("a").hasNonNull("cluster_id")
-                || cluster.admin("a", "init", "a").has("state"));
-        // On a busy machine, an election can interrupt the command before it has added every node.
-        for (String node : ClusterProcesses.NODES) {
-            cluster.await("node " + node + " joins", () -> cluster.status(node).hasNonNull("cluster_id")
-                    || cluster.admin("a", "add", node).has("state"));
-        }
-        cluster.awaitHealthy();
+        cluster.initialize();
         workload.start(random);
         workload.awaitProgress();
         if (train) {
@@ -132,7 +131,8 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
             injector.inject(fault, leader);
             workload.awaitProgress();
             if (round % ROUNDS_PER_AUDIT == 0 || round == rounds) {
-                long confirmed = workload.audit(cluster.awaitHealthy());
+                String auditor = cluster.awaitHealthy();
+                long confirmed = workload.audit(auditor, auditor);
                 cluster.await("the journals are identical", () -> compareJournals(cluster));
                 out.printf("audit: %,d confirmed copies delivered; the journals are identical%n", confirmed);
                 workload.resumeProducers();
@@ -152,15 +152,5 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
             }
         }
         return true;
-    }
-
-    /** The only expected error is the detection of injected corruption. */
-    private static void checkLogs(ClusterProcesses cluster) throws IOException {
-        for (String node : ClusterProcesses.NODES) {
-            for (String line : Files.readAllLines(cluster.log(node))) {
-                boolean expected = !line.contains(" ERROR ") || line.contains("This node's data is corrupt");
-                ClusterHistory.check(expected, "node " + node + " logged an error", line);
-            }
-        }
     }
 }

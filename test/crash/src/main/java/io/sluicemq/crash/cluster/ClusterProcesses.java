@@ -25,21 +25,31 @@ import tools.jackson.databind.node.ObjectNode;
 /** Three {@code sluicemq serve} processes that reach each other through a {@link PartitionableNetwork}. */
 final class ClusterProcesses implements AutoCloseable {
     static final List<String> NODES = List.of("a", "b", "c");
+
+    /** A single broker beside the cluster. Only {@link #start} starts it. */
+    static final String REMOTE = "remote";
+
     static final Duration TIMEOUT = Duration.ofSeconds(90);
 
     private static final int PORTS_PER_NODE = 4;
+    private static final String COMMON_SETTINGS = """
+            io-threads: 2
+            anonymous-login: true
+            http: {enabled: false}
+            storage: {segment-size: 1MiB}
+            """;
 
     final PartitionableNetwork network = new PartitionableNetwork();
 
     private final Path directory;
     private final Map<String, Process> processes = new ConcurrentHashMap<>();
     private final AtomicReference<Throwable> violation = new AtomicReference<>();
-    private final Thread shutdownHook = new Thread(() -> NODES.forEach(this::kill));
+    private final Thread shutdownHook = new Thread(() -> processes.keySet().forEach(this::kill));
 
     /** Below the ephemeral range, so that no outgoing connection takes the port of a stopped node. */
     private final int firstPort = new Random()
             .ints(10_000, 30_000)
-            .filter(first -> IntStream.range(first, first + NODES.size() * PORTS_PER_NODE)
+            .filter(first -> IntStream.rangeClosed(first, first + NODES.size() * PORTS_PER_NODE)
                     .allMatch(ClusterProcesses::isFree))
             .findFirst()
             .orElseThrow();
@@ -49,11 +59,7 @@ final class ClusterProcesses implements AutoCloseable {
     ClusterProcesses(Path directory, Duration electionTimeout) throws IOException {
         this.directory = directory;
         for (String node : NODES) {
-            var config = new StringBuilder("""
-                    io-threads: 2
-                    anonymous-login: true
-                    http: {enabled: false}
-                    storage: {segment-size: 1MiB}
+            var config = new StringBuilder(COMMON_SETTINGS + """
                     cluster:
                       node: %s
                       election-timeout: %dms
@@ -64,8 +70,9 @@ final class ClusterProcesses implements AutoCloseable {
                 config.append("    %s: {host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}%n"
                         .formatted(peer, route(node, peer, 1), route(node, peer, 2), route(node, peer, 3)));
             }
-            Files.writeString(directory.resolve(node + ".yaml"), config);
+            Files.writeString(config(node), config);
         }
+        Files.writeString(config(REMOTE), COMMON_SETTINGS);
         Runtime.getRuntime().addShutdownHook(shutdownHook);
     }
 
@@ -83,7 +90,15 @@ final class ClusterProcesses implements AutoCloseable {
 
     /** Returns the AMQP port. */
     int port(String node) {
-        return firstPort + NODES.indexOf(node) * PORTS_PER_NODE;
+        return firstPort + (node.equals(REMOTE) ? NODES.size() : NODES.indexOf(node)) * PORTS_PER_NODE;
+    }
+
+    Path config(String node) {
+        return directory.resolve(node + ".yaml");
+    }
+
+    ProcessHandle process(String node) {
+        return processes.get(node).toHandle();
     }
 
     Path data(String node) {
@@ -107,7 +122,7 @@ final class ClusterProcesses implements AutoCloseable {
                 Files.writeString(Files.createDirectory(data(node)).resolve("users.yaml"), "users: [{name: ann}]");
             }
             List<String> line = new ArrayList<>(command);
-            line.addAll(List.of("serve", "--config", directory.resolve(node + ".yaml").toString()));
+            line.addAll(List.of("serve", "--config", config(node).toString()));
             line.addAll(List.of("--data", data(node).toString(), "--port", Integer.toString(port(node))));
             var output = ProcessBuilder.Redirect.appendTo(log(node).toFile());
             processes.put(node, new ProcessBuilder(line).redirectErrorStream(true).redirectOutput(output).start());
@@ -118,6 +133,21 @@ final class ClusterProcesses implements AutoCloseable {
         for (String node : NODES) {
             start(node);
         }
+    }
+
+    /** Creates the cluster from the started nodes. */
+    void initialize() throws InterruptedException {
+        for (String node : NODES) {
+            await("node " + node + " starts", () -> status(node).has("state"));
+        }
+        await("node a creates the cluster", () -> status("a").hasNonNull("cluster_id")
+                || admin("a", "init", "a").has("state"));
+        // On a busy machine, an election can interrupt the command before it has added every node.
+        for (String node : NODES) {
+            await("node " + node + " joins", () -> status(node).hasNonNull("cluster_id")
+                    || admin("a", "add", node).has("state"));
+        }
+        awaitHealthy();
     }
 
     void kill(String node) {
@@ -173,6 +203,16 @@ final class ClusterProcesses implements AutoCloseable {
         return leader.get();
     }
 
+    /** The only expected error is the detection of injected corruption. */
+    void checkLogs() throws IOException {
+        for (String node : processes.keySet()) {
+            for (String line : Files.readAllLines(log(node))) {
+                boolean expected = !line.contains(" ERROR ") || line.contains("This node's data is corrupt");
+                ClusterHistory.check(expected, "node " + node + " logged an error", line);
+            }
+        }
+    }
+
     /** Fails the current or next {@link #await}. Callable from any thread. */
     void reportViolation(Throwable cause) {
         violation.compareAndSet(null, cause);
@@ -201,7 +241,7 @@ final class ClusterProcesses implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        NODES.forEach(this::kill);
+        processes.keySet().forEach(this::kill);
         Runtime.getRuntime().removeShutdownHook(shutdownHook);
         network.close();
     }

@@ -20,13 +20,17 @@ import java.util.stream.Stream;
  * which was delivered and acknowledged long before was committed and has survived the later faults.
  */
 final class HistoryWorkload implements AutoCloseable {
-    private static final String RETAINED = "retained";
-    private static final Map<String, HistoryClient.Factory> CLIENTS = Map.of(
-            "amqp091", Amqp091HistoryClient::new,
-            "amqp10", Amqp10HistoryClient::new,
-            "amqp010", Amqp010HistoryClient::new);
+    static final String RETAINED = "retained";
+
+    /**
+     * @param clients by the name of their queue
+     * @param maxPauseMillis the longest pause of a client between two operations
+     * @param maxOperations the most operations before a client replaces its connection
+     */
+    record Profile(Map<String, HistoryClient.Factory> clients, int maxPauseMillis, int maxOperations) {}
 
     private final ClusterProcesses cluster;
+    private final Profile profile;
     private final List<Thread> threads = new ArrayList<>();
 
     /** The clients that have not completed an operation since {@link #awaitProgress} began, with their last errors. */
@@ -44,8 +48,9 @@ final class HistoryWorkload implements AutoCloseable {
         boolean run(HistoryClient client, Random random) throws Exception;
     }
 
-    HistoryWorkload(ClusterProcesses cluster) {
+    HistoryWorkload(ClusterProcesses cluster, Profile profile) {
         this.cluster = cluster;
+        this.profile = profile;
     }
 
     void start(Random seeds) throws InterruptedException {
@@ -54,15 +59,18 @@ final class HistoryWorkload implements AutoCloseable {
                 Channel channel = connection.createChannel();
                 channel.queueDeclare(RETAINED, true, false, false, null);
                 channel.queueBind(RETAINED, HistoryClient.EXCHANGE, RETAINED);
-                for (String queue : CLIENTS.keySet()) {
+                for (String queue : profile.clients().keySet()) {
                     channel.queueDeclare(queue, true, false, false, null);
-                    channel.queueBind(queue, HistoryClient.EXCHANGE, queue);
-                    channel.queueBind(RETAINED, HistoryClient.EXCHANGE, queue);
+                    // A topic is the one kind of exchange that every Jakarta Messaging client can address.
+                    for (String exchange : List.of(HistoryClient.EXCHANGE, "amq.topic")) {
+                        channel.queueBind(queue, exchange, queue);
+                        channel.queueBind(RETAINED, exchange, queue);
+                    }
                 }
                 return true;
             }
         });
-        for (String queue : CLIENTS.keySet()) {
+        for (String queue : profile.clients().keySet()) {
             start(queue, " producer", seeds, (client, random) -> !auditing && produce(client, queue, random));
             start(queue, " consumer", seeds, (client, random) -> consume(client, queue, 1 + random.nextInt(8)));
         }
@@ -85,13 +93,13 @@ final class HistoryWorkload implements AutoCloseable {
         try {
             Thread.sleep(100);
             String node = ClusterProcesses.NODES.get(random.nextInt(ClusterProcesses.NODES.size()));
-            HistoryClient client = CLIENTS.get(queue).connect(cluster.port(node), queue);
+            HistoryClient client = profile.clients().get(queue).connect(cluster.port(node), queue);
             try (AutoCloseable _ = client::close) {
-                while (!closed) {
+                for (int left = random.nextInt(profile.maxOperations()); left >= 0 && !closed; left--) {
                     if (step.run(client, random)) {
                         stalled.remove(name);
                     }
-                    Thread.sleep(random.nextInt(150));
+                    Thread.sleep(random.nextInt(profile.maxPauseMillis()));
                 }
             }
         } catch (Exception e) {
@@ -192,14 +200,18 @@ final class HistoryWorkload implements AutoCloseable {
         });
     }
 
-    /** Pauses the producers, drains the queues and verifies the history. Returns the number of confirmed copies. */
-    long audit(String node) throws InterruptedException {
+    /**
+     * Pauses the producers, drains the queues and verifies the history. Returns the number of confirmed copies.
+     *
+     * @param holder the broker that ends up with the retained copies: a node, or the target of a bridge
+     */
+    long audit(String node, String holder) throws InterruptedException {
         auditing = true;
         // This message is behind any that should not be in the queue.
         awaitConfirm(node, 0);
         var confirmed = new AtomicReference<Long>();
         cluster.await("the history is complete", () -> {
-            boolean drained = onRetainedQueue(node, this::drain);
+            boolean drained = onRetainedQueue(holder, this::drain);
             synchronized (this) {
                 confirmed.set(history.verify());
             }

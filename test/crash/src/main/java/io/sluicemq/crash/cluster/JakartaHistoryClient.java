@@ -2,15 +2,17 @@ package io.sluicemq.crash.cluster;
 
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
+import jakarta.jms.ConnectionFactory;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Queue;
 import jakarta.jms.Session;
+import jakarta.jms.Topic;
 import org.apache.qpid.jms.JmsConnectionFactory;
 
-/** Qpid JMS, over AMQP 1.0. */
-final class Amqp10HistoryClient implements HistoryClient {
+/** Qpid JMS, or the Artemis or ActiveMQ client. */
+final class JakartaHistoryClient implements HistoryClient {
     private final Connection connection;
     private final Session transacted;
     private final MessageProducer confirmingProducer;
@@ -18,13 +20,33 @@ final class Amqp10HistoryClient implements HistoryClient {
     private final Queue source;
     private MessageConsumer consumer;
 
-    Amqp10HistoryClient(int port, String queue) throws JMSException {
-        connection = new JmsConnectionFactory("amqp://127.0.0.1:" + port + "?jms.closeTimeout=1000").createConnection();
+    static HistoryClient amqp10(int port, String queue) throws JMSException {
+        return new JakartaHistoryClient(
+                new JmsConnectionFactory("amqp://127.0.0.1:" + port + "?jms.closeTimeout=1000"), queue);
+    }
+
+    static HistoryClient core(int port, String queue) throws JMSException, ReflectiveOperationException {
+        return load("org.apache.activemq.artemis.jms.client.ActiveMQConnectionFactory", port, queue);
+    }
+
+    static HistoryClient openWire(int port, String queue) throws JMSException, ReflectiveOperationException {
+        return load("org.apache.activemq.ActiveMQConnectionFactory", port, queue);
+    }
+
+    private static HistoryClient load(String factoryClass, int port, String queue)
+            throws JMSException, ReflectiveOperationException {
+        Object factory =
+                Class.forName(factoryClass).getConstructor(String.class).newInstance("tcp://127.0.0.1:" + port);
+        return new JakartaHistoryClient((ConnectionFactory) factory, queue);
+    }
+
+    private JakartaHistoryClient(ConnectionFactory factory, String queue) throws JMSException {
+        connection = factory.createConnection();
         try {
             connection.start();
             transacted = connection.createSession(true, Session.SESSION_TRANSACTED);
             source = transacted.createQueue(queue);
-            Queue target = transacted.createQueue("/exchanges/" + EXCHANGE + "/" + queue);
+            Topic target = transacted.createTopic(queue);
             transactedProducer = transacted.createProducer(target);
             confirmingProducer = connection.createSession(false, Session.AUTO_ACKNOWLEDGE).createProducer(target);
         } catch (JMSException e) {
