@@ -37,6 +37,8 @@ jobs:
           test/run jazzer --seconds 300
           test/run jazzer --seconds 120 --targets codec
           test/run spring-boot
+          apt-get update -qq && apt-get install -y -qq --no-install-recommends python3-celery
+          test/run frameworks
       - uses: actions/upload-artifact@v4
         if: always()
         with:

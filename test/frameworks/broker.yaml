@@ -1,0 +1,1 @@
+# The frameworks need no broker configuration.
