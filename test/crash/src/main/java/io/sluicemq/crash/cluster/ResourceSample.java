@@ -24,11 +24,11 @@ record ResourceSample(int round, String role, double heapMib, double directMib, 
 
     private static final double MIB = 1 << 20;
 
-    /** @param tolerance the variation without a leak, as buffer pools and the Raft log grow and shrink in steps */
+    /** @param tolerance the variation without a leak, as buffer pools, the Raft log and its cache change in steps */
     private record Resource(String name, ToDoubleFunction<ResourceSample> value, double tolerance) {}
 
     private static final List<Resource> RESOURCES = List.of(
-            new Resource("live heap MiB", ResourceSample::heapMib, 5),
+            new Resource("live heap MiB", ResourceSample::heapMib, 10),
             new Resource("direct memory MiB", ResourceSample::directMib, 16),
             new Resource("file descriptors", ResourceSample::files, 20),
             new Resource("disk MiB", ResourceSample::diskMib, 16));

@@ -42,7 +42,7 @@ public final class SoakCampaign implements Callable<Integer> {
                     "amqp10", JakartaHistoryClient::amqp10,
                     "core", JakartaHistoryClient::core,
                     "openwire", JakartaHistoryClient::openWire),
-            1_000,
+            2_000,
             40);
 
     @Option(names = "--minutes", paramLabel = "N", description = "Duration.")
