@@ -16,6 +16,9 @@ public interface ClusterListener {
     /** The leader is now this node or another one; null if none is known. */
     void onLeaderChanged(@Nullable String leader);
 
+    /** The leader's oldest uncommitted change has begun or ceased to delay confirms noticeably. */
+    default void onCommitDelayChanged(boolean delayed) {}
+
     /** {@link Cluster#documents} may have changed. */
     void onDocumentsChanged();
 

@@ -1,5 +1,6 @@
 package io.sluicemq.cluster;
 
+import io.sluicemq.api.admin.ClusterStatus;
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.cluster.net.PeerPayload;
@@ -45,6 +46,7 @@ final class LeadershipController {
     private long beginNanos = System.nanoTime() - EPOCH_BACK_OFF_NANOS;
     private @Nullable String leader;
     private long leaderTerm;
+    private boolean commitDelayed;
 
     LeadershipController(
             LocalMember local,
@@ -66,6 +68,10 @@ final class LeadershipController {
             raft.adaptElectionTimeout();
         }
         announce(raft == null ? null : raft.leader(), raft == null ? 0 : raft.term());
+        if (commitDelayed != (TimeUnit.NANOSECONDS.toMillis(commitWaitNanos()) > ClusterStatus.SLOW_COMMIT_MILLIS)) {
+            commitDelayed = !commitDelayed;
+            listener.onCommitDelayChanged(commitDelayed);
+        }
         if (beginning != null && beginning.isDone()) {
             Epoch begun = beginning.isCompletedExceptionally() ? null : beginning.join();
             beginning = null;

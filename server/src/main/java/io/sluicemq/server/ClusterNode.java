@@ -47,6 +47,7 @@ final class ClusterNode implements ClusterListener {
             Thread.ofPlatform().daemon().name("sluicemq-node").factory());
     private final AtomicBoolean documentsChanged = new AtomicBoolean();
     private final LeaderForwarder forwarder = new LeaderForwarder(this::isFollower, this::callLeader);
+    private final ClusterBlockRecorder blocks;
     private ClusterConfig config;
     private ClientRouter router;
     private volatile Cluster cluster;
@@ -59,6 +60,8 @@ final class ClusterNode implements ClusterListener {
         this.config = config;
         this.loops = new NettyLoopGroup(
                 Math.ceilDiv(runtime.config().ioThreads(), 2), SocketIoBackend.preferred(), failures, Duration.ZERO);
+        this.blocks = new ClusterBlockRecorder(loops.get(0), this::admin);
+        blocks.setLeaderless(true);
     }
 
     /** Returns without waiting for a leader. The client listeners must be bound. */
@@ -97,6 +100,10 @@ final class ClusterNode implements ClusterListener {
 
     ClusterAdmin admin() {
         return cluster;
+    }
+
+    ClusterBlockRecorder blocks() {
+        return blocks;
     }
 
     LeaderForwarder forwarder() {
@@ -162,6 +169,12 @@ final class ClusterNode implements ClusterListener {
     @Override
     public void onLeaderChanged(String leader) {
         router.setLeader(leader);
+        blocks.setLeaderless(leader == null);
+    }
+
+    @Override
+    public void onCommitDelayChanged(boolean delayed) {
+        blocks.setCommitDelayed(delayed);
     }
 
     @Override

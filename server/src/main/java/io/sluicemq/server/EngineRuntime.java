@@ -96,6 +96,7 @@ final class EngineRuntime {
                 onJournalFailed.accept(state.reason());
             }
         });
+        engine.startTrafficHistory();
         engine.hostLimits(config.hostLimits());
         engine.topologyMemory().limit(config.limits().topologyMemory());
         engine.connectionMemory().limit(config.limits().connectionMemory());

@@ -8,6 +8,7 @@ import io.sluicemq.api.SaslStep;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminLogin;
+import io.sluicemq.api.admin.BlockingHistory;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ClusterAdmin;
@@ -104,6 +105,13 @@ final class LocalServerAdmin implements ServerAdmin {
     @Override
     public Optional<ClusterAdmin> cluster() {
         return broker.cluster();
+    }
+
+    @Override
+    public CompletableFuture<BlockingHistory> clusterBlockingHistory() {
+        return broker.node()
+                .map(node -> node.blocks().history())
+                .orElse(CompletableFuture.completedFuture(BlockingHistory.NONE));
     }
 
     @Override

@@ -89,6 +89,17 @@ public interface BrokerAdmin {
     /** Returns a bounded number of recent events of each kind, newest first. */
     CompletableFuture<List<BrokerEvent>> events();
 
+    CompletableFuture<BlockingHistory> blockingHistory();
+
+    /** Returns the last hour of the whole broker, oldest first. */
+    CompletableFuture<List<TrafficSample>> trafficHistory();
+
+    /** Returns the sum over the queues of these virtual hosts. It is shorter than an hour if memory was lacking. */
+    CompletableFuture<List<TrafficSample>> trafficHistory(List<String> virtualHosts);
+
+    /** Returns the last hour of a queue, or less if busier queues took the memory. */
+    CompletableFuture<List<TrafficSample>> trafficHistory(String virtualHost, String queue);
+
     void recordEvent(BrokerEvent.Kind kind, String virtualHost, String subject, String text);
 
     // ---- actions

@@ -3,6 +3,7 @@ package io.sluicemq.api.admin;
 import io.sluicemq.base.HistogramData;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +33,20 @@ public record ClusterStatus(
         List<Member> members,
         HistogramData commitNanos,
         HistogramData entryBytes) {
+
+    /** A shorter wait is ordinary replication latency. */
+    public static final long SLOW_COMMIT_MILLIS = 100;
+
+    /** Returns why the cluster delays or refuses producers, or empty if it does neither. */
+    public Optional<String> blockedReason() {
+        if (!reason.isEmpty()) {
+            return Optional.of(reason);
+        }
+        return commitWaitMillis > SLOW_COMMIT_MILLIS
+                ? Optional.of("confirms have waited " + commitWaitMillis + " ms for replication; not yet synced by "
+                        + String.join(", ", waitingFor.isEmpty() ? List.of(node) : waitingFor))
+                : Optional.empty();
+    }
 
     /** The role or condition of a node. */
     public enum NodeState {

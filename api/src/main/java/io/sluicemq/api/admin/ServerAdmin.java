@@ -39,6 +39,9 @@ public interface ServerAdmin {
     /** Empty for a single broker. */
     Optional<ClusterAdmin> cluster();
 
+    /** Returns when this node knew no leader or waited for replication. A single broker has no such episodes. */
+    CompletableFuture<BlockingHistory> clusterBlockingHistory();
+
     /** Returns the effective settings by key, in reference order and without secrets. */
     Map<String, String> settings();
 

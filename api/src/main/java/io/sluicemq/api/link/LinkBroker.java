@@ -4,6 +4,7 @@ import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.TopologyOperations;
+import io.sluicemq.api.admin.BlockingEpisodeBuffer;
 import io.sluicemq.base.Loop;
 import java.util.List;
 import java.util.function.BiPredicate;
@@ -32,4 +33,7 @@ public interface LinkBroker extends Broker {
      * @param obsolete tests a virtual host name and a link's queue; called on any event loop
      */
     void retireLinkQueues(Loop loop, BiPredicate<String, TopologyOperations.QueueSpec> obsolete);
+
+    /** Returns the buffer in which the links of this event loop record when they are blocked. */
+    BlockingEpisodeBuffer blockingEpisodes(Loop loop);
 }

@@ -37,6 +37,7 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Collects the usage, blocked producers and consumers of addresses, reading each value on the loop that owns it.
@@ -96,6 +97,27 @@ public final class AddressStateCollector {
             parts.add(sharedAccounts(host, filter::includes));
         }
         return BatchedLoopQuery.concat(parts).thenCompose(samples -> resample(samples, mapper));
+    }
+
+    /**
+     * Returns the state of one account, or nothing if its queue has been deleted.
+     *
+     * @param withRates false to read the state as soon as possible, which leaves the consumers' rates meaningless
+     */
+    CompletableFuture<List<AddressState>> collect(VirtualHost host, CapacityAccount account, boolean withRates) {
+        QueueProxy queue = host.table().queue(account.name());
+        CompletableFuture<List<AccountSample>> found;
+        if (account.kind() != CapacityAccount.Kind.QUEUE) {
+            found = sharedAccounts(host, () -> List.of(account));
+        } else if (queue != null) {
+            found = named(queue, new AddressFilter(null, null, false));
+        } else {
+            found = CompletableFuture.completedFuture(List.of());
+        }
+        List<AddressState> states = new ArrayList<>();
+        return found.thenCompose(samples -> withRates
+                ? resample(samples, Function.identity())
+                : resampleFrom(samples, 0, Function.identity(), states).thenApply(_ -> states));
     }
 
     /** Takes the second sample after the interval, in batches to bound the work per loop iteration. */
@@ -228,10 +250,14 @@ public final class AddressStateCollector {
         return BatchedLoopQuery.concat(List.copyOf(hosts).stream()
                 .map(host -> host.table().queue(filter.name()))
                 .filter(Objects::nonNull)
-                .map(proxy -> BatchedLoopQuery.query(
-                        proxy.home().loop, List.of(proxy.queue()), BatchedLoopQuery.QUEUES,
-                        queue -> queueAccount(proxy.home(), queue, filter)))
+                .map(proxy -> named(proxy, filter))
                 .toList());
+    }
+
+    private static CompletableFuture<List<AccountSample>> named(QueueProxy proxy, AddressFilter filter) {
+        return BatchedLoopQuery.query(
+                proxy.home().loop, List.of(proxy.queue()), BatchedLoopQuery.QUEUES,
+                queue -> queueAccount(proxy.home(), queue, filter));
     }
 
     private static CompletableFuture<List<Queue>> queues(LoopContext context) {
@@ -259,20 +285,20 @@ public final class AddressStateCollector {
     /** Samples the exchange and virtual host accounts, each with its largest queues. */
     private CompletableFuture<List<AccountSample>> sharedAccounts(
             VirtualHost host, Predicate<CapacityAccount> filter) {
+        return sharedAccounts(host, () -> Stream
+                .concat(host.multicastAccounts().stream(), Stream.ofNullable(host.account()))
+                .filter(filter)
+                .toList());
+    }
+
+    private CompletableFuture<List<AccountSample>> sharedAccounts(
+            VirtualHost host, Supplier<List<CapacityAccount>> accounts) {
         return BatchedLoopQuery.query(host.home().loop, () -> {
-            List<SharedAccountSample> others = new ArrayList<>();
             long now = host.home().loop.nanoTime();
-            for (CapacityAccount account : host.multicastAccounts()) {
-                if (filter.test(account)) {
-                    others.add(new SharedAccountSample(account, account.gate().tickets(), now,
-                            host.boundQueues(account)));
-                }
-            }
-            CapacityAccount own = host.account();
-            if (own != null && filter.test(own)) {
-                others.add(new SharedAccountSample(own, own.gate().tickets(), now, null));
-            }
-            return others;
+            return accounts.get().stream()
+                    .map(account -> new SharedAccountSample(account, account.gate().tickets(), now,
+                            account.kind().isMulticast() ? host.boundQueues(account) : null))
+                    .toList();
         }).thenCompose(others -> BatchedLoopQuery.concat(others.stream()
                 .map(each -> largestQueues(host, each).thenApply(queues -> List.of(each.with(queues))))
                 .toList()));

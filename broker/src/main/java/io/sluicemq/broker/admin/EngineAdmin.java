@@ -14,6 +14,7 @@ import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminPublishRequest;
 import io.sluicemq.api.admin.BackpressureView;
+import io.sluicemq.api.admin.BlockingHistory;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.BrokerOverview;
@@ -33,6 +34,7 @@ import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ResourceHolderView;
+import io.sluicemq.api.admin.TrafficSample;
 import io.sluicemq.api.admin.VirtualHostView;
 import io.sluicemq.api.admin.XaBranchView;
 import io.sluicemq.base.AuditLogger;
@@ -43,6 +45,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.history.TrafficHistory;
 import io.sluicemq.broker.memory.LargestHolders;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.metrics.LoopCounters;
@@ -146,6 +149,9 @@ public final class EngineAdmin implements BrokerAdmin {
         for (RemovalReason reason : RemovalReason.values()) {
             named.put("removed." + reason.label(), counters.removals.get(reason));
         }
+        named.put("trafficHistoryBytes", counters.trafficHistoryBytes);
+        named.put("blockingHistoryBytes", counters.blockingHistoryBytes);
+        named.put("evictedEpisodes", counters.evictedEpisodes);
         named.put("redelivered", counters.redelivered);
         named.put("duplicates", counters.duplicates);
         named.put("quarantined", counters.quarantined);
@@ -327,13 +333,14 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<List<ResourceHolderView>> resourceHolders() {
-        List<CompletableFuture<List<ResourceHolderView>>> parts = new ArrayList<>();
-        for (LoopContext context : contexts) {
-            parts.add(BatchedLoopQuery.query(context.loop, () -> resourceHolders(context)));
-        }
-        return BatchedLoopQuery.concat(parts).thenApply(all -> {
+        return largestHolders(contexts, EngineAdmin::resourceHolders);
+    }
+
+    static CompletableFuture<List<ResourceHolderView>> largestHolders(
+            LoopContext[] contexts, Function<LoopContext, List<ResourceHolderView>> query) {
+        return onLoops(List.of(contexts), query).thenApply(all -> {
             LargestHolders largest = new LargestHolders();
-            largest.addAll(all);
+            all.forEach(largest::addAll);
             return largest.list();
         });
     }
@@ -353,6 +360,43 @@ public final class EngineAdmin implements BrokerAdmin {
         }
         return BatchedLoopQuery.concat(parts).thenApply(all -> all.stream()
                 .sorted(Comparator.comparingLong(BrokerEvent::atMillis).reversed())
+                .toList());
+    }
+
+    @Override
+    public CompletableFuture<BlockingHistory> blockingHistory() {
+        return onLoops(List.of(contexts), context -> context.metrics.episodes.snapshot())
+                .thenApply(all -> all.stream().reduce(BlockingHistory.NONE, BlockingHistory::plus));
+    }
+
+    @Override
+    public CompletableFuture<List<TrafficSample>> trafficHistory() {
+        return traffic(List.of(contexts), TrafficHistory::ofLoop);
+    }
+
+    @Override
+    public CompletableFuture<List<TrafficSample>> trafficHistory(List<String> virtualHosts) {
+        return traffic(List.of(contexts), history -> history.ofVirtualHosts(virtualHosts));
+    }
+
+    @Override
+    public CompletableFuture<List<TrafficSample>> trafficHistory(String virtualHost, String queue) {
+        QueueProxy proxy = table(virtualHost).queue(queue);
+        if (proxy == null) {
+            throw new OperationRejectedException(host(virtualHost).noQueue(queue));
+        }
+        return traffic(List.of(proxy.home()), history -> history.ofQueue(proxy.queue().traffic()));
+    }
+
+    private CompletableFuture<List<TrafficSample>> traffic(
+            List<LoopContext> loops, Function<TrafficHistory, List<TrafficSample>> query) {
+        return onLoops(loops, context -> query.apply(context.metrics.history)).thenCompose(
+                parts -> BatchedLoopQuery.query(contexts[0].loop, () -> contexts[0].metrics.history.sum(parts)));
+    }
+
+    private static <T> CompletableFuture<List<T>> onLoops(List<LoopContext> loops, Function<LoopContext, T> query) {
+        return BatchedLoopQuery.concat(loops.stream()
+                .map(context -> BatchedLoopQuery.query(context.loop, () -> List.of(query.apply(context))))
                 .toList());
     }
 

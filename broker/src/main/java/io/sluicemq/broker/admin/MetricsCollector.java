@@ -88,6 +88,9 @@ final class MetricsCollector {
         static LoopSample of(LoopContext context, SessionRegistry sessions, long requestedNanos) {
             LoopCounters copy = new LoopCounters();
             copy.add(context.counters);
+            copy.trafficHistoryBytes = context.metrics.history.bytes();
+            copy.blockingHistoryBytes = context.metrics.episodes.bytes();
+            copy.evictedEpisodes = context.metrics.episodes.evicted();
             Map<String, ProtocolMetrics> protocols = new TreeMap<>();
             context.metrics.protocols.forEach((name, counts) -> protocols.put(
                     name, new ProtocolMetrics(counts.connections, counts.channels, counts.consumers)));

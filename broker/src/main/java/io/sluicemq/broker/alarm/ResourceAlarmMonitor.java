@@ -13,7 +13,18 @@ import java.util.concurrent.TimeUnit;
 @LoopOwned
 public final class ResourceAlarmMonitor {
 
+    /** Observes the alarms of all loops. */
+    public interface Observer {
+
+        /** Called on the first loop only. */
+        void onAlarmsChanged();
+
+        /** Called on the session's loop. */
+        void onSessionBlocked(Loop loop, boolean byDisk, String virtualHost, String connection);
+    }
+
     private final Loop loop;
+    private final Observer observer;
     private final RecentEventBuffer events;
     private Runnable listener;
     private String diskReason = "";
@@ -24,7 +35,8 @@ public final class ResourceAlarmMonitor {
     private long sinceNanos;
     private long pastNanos;
 
-    public ResourceAlarmMonitor(Loop loop, RecentEventBuffer events) {
+    public ResourceAlarmMonitor(Loop loop, RecentEventBuffer events, Observer observer) {
+        this.observer = observer;
         this.loop = loop;
         this.events = events;
     }
@@ -68,7 +80,15 @@ public final class ResourceAlarmMonitor {
                         active ? blockedProducers() + " blocked: " + reason : "resource alarm cleared");
             }
         }
+        if (loop.index() == 0) {
+            observer.onAlarmsChanged();
+        }
         refreshSessions();
+    }
+
+    /** Reports that the alarm with this reason has blocked a session. */
+    public void onSessionBlocked(String reason, String virtualHost, String connection) {
+        observer.onSessionBlocked(loop, reason.equals(diskReason), virtualHost, connection);
     }
 
     /** Re-evaluates which of this loop's sessions are blocked. */
@@ -84,7 +104,8 @@ public final class ResourceAlarmMonitor {
         return memoryExhausted || journalStopped && hasDiskAlarm();
     }
 
-    private String blockedProducers() {
+    /** Returns a noun phrase for the producers that the active alarm blocks. */
+    public String blockedProducers() {
         if (blocksAllProducers()) {
             return ResourceAlarmView.ALL_PRODUCERS;
         }

@@ -11,7 +11,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
-import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,6 +31,20 @@ public final class BlockedProducerGate {
     private static final Logger LOG = LoggerFactory.getLogger(BlockedProducerGate.class);
     private static final long LOG_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(30);
 
+    /** Observes a gate, on the gate's loop. */
+    public interface Listener {
+        Listener NONE = new Listener() {};
+
+        /** A request has to wait. */
+        default void onBlocked(CapacityRequest ticket) {}
+
+        /** No request waits any longer. */
+        default void onUnblocked(CapacityAccount account) {}
+
+        /** A blocked producer was logged, which is rate-limited. */
+        default void onLogged(CapacityRequest ticket) {}
+    }
+
     private final CapacityAccount account;
     private final BoundedUsage usage;
     private final Loop home;
@@ -50,7 +63,7 @@ public final class BlockedProducerGate {
     private BooleanSupplier drained = () -> true;
     private LongPredicate deadlockBreaker = bytes -> false;
     private Runnable recallAction = () -> {};
-    private Consumer<CapacityRequest> blockedListener = ticket -> {};
+    private Listener listener = Listener.NONE;
 
     BlockedProducerGate(CapacityAccount account, BoundedUsage usage, Loop home) {
         this.account = account;
@@ -79,9 +92,8 @@ public final class BlockedProducerGate {
         recallAction = action;
     }
 
-    /** @param action called whenever a blocked producer is logged */
-    public void onBlocked(Consumer<CapacityRequest> action) {
-        blockedListener = action;
+    public void setListener(Listener value) {
+        listener = value;
     }
 
     void recall() {
@@ -96,12 +108,16 @@ public final class BlockedProducerGate {
             return;
         }
         boolean first = isEmpty();
-        (ticket.internal() ? internal : producers).add(ticket);
+        Set<CapacityRequest> waiters = ticket.internal() ? internal : producers;
+        waiters.add(ticket);
         usage.setHasWaiters(true);
         if (first) {
             awaitingResume = true;
         }
         serve();
+        if (waiters.contains(ticket)) {
+            listener.onBlocked(ticket);
+        }
         if (first && !isEmpty()) {
             log(ticket);
             if (usage.creditHolders() > 0) {
@@ -174,6 +190,7 @@ public final class BlockedProducerGate {
                     account.name(),
                     TimeUnit.NANOSECONDS.toMillis(home.nanoTime() - sinceNanos));
         }
+        listener.onUnblocked(account);
         usage.setHasWaiters(false);
         awaitingResume = false;
     }
@@ -248,7 +265,7 @@ public final class BlockedProducerGate {
         } else {
             logged = true;
             sinceNanos = ticket.sinceNanos();
-            blockedListener.accept(ticket);
+            listener.onLogged(ticket);
             LogEvent.ADDRESS_FULL.log(LOG,
                     "Producer blocked on {} '{}'{} by {} ({} bytes and {} messages used): {}, {}{}",
                     account.kind().label(),

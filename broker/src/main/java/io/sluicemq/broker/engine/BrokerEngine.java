@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.TopologyOperations;
+import io.sluicemq.api.admin.BlockingEpisodeBuffer;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkBroker;
@@ -15,6 +16,7 @@ import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.Quota;
 import io.sluicemq.broker.admin.AddressStateCollector;
 import io.sluicemq.broker.admin.AdminMessageFactory;
+import io.sluicemq.broker.admin.BlockingEpisodeRecorder;
 import io.sluicemq.broker.admin.EngineAdmin;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.alarm.ResourceAlarm;
@@ -97,12 +99,14 @@ public final class BrokerEngine implements LinkBroker {
         this.sessions = new SessionRegistry[loops.size()];
         this.config = config;
         this.credits = new CreditRegistry[loops.size()];
+        BlockingEpisodeRecorder recorder = new BlockingEpisodeRecorder(hosts, contexts, sessions);
         for (int i = 0; i < contexts.length; i++) {
             if (loops.get(i).index() != i) {
                 throw new IllegalArgumentException(
                         "event loop at position " + i + " has index " + loops.get(i).index());
             }
-            contexts[i] = new LoopContext(loops.get(i), contexts.length, memory, duplicateIds, config.participant());
+            contexts[i] = new LoopContext(loops.get(i), contexts.length, memory, duplicateIds, config.participant(),
+                    recorder, recorder);
             credits[i] = new CreditRegistry();
             sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions, connectionMemory);
         }
@@ -160,6 +164,9 @@ public final class BrokerEngine implements LinkBroker {
         }
         return VirtualHostDeletion.run(host, List.of(contexts), this::accessChanged)
                 .thenCompose(_ -> removeDuplicateIds(name))
+                .thenCompose(_ -> CompletableFuture.allOf(Arrays.stream(contexts)
+                        .map(context -> onLoop(context.loop, () -> context.metrics.removeVirtualHost(name)))
+                        .toArray(CompletableFuture<?>[]::new)))
                 .thenCompose(_ -> onLoop(homeLoop(), () -> {
                     hosts.remove(name, host);
                     linkQueues.remove(host);
@@ -313,6 +320,19 @@ public final class BrokerEngine implements LinkBroker {
     public void retireLinkQueues(Loop loop, BiPredicate<String, TopologyOperations.QueueSpec> obsolete) {
         linkQueues.forEach((host, queues) -> host.change(loop,
                 topology -> queues.retire(queue -> obsolete.test(host.name(), queue))));
+    }
+
+    @Override
+    public BlockingEpisodeBuffer blockingEpisodes(Loop loop) {
+        return contexts[loop.index()].metrics.episodes;
+    }
+
+    /** Starts to sample message rates and queue depths, which keeps a timer on each loop. Call once. */
+    public void startTrafficHistory() {
+        long now = homeLoop().nanoTime();
+        for (LoopContext context : contexts) {
+            context.loop.execute(() -> context.metrics.history.start(now));
+        }
     }
 
     /** Returns the admin interface of this broker. */

@@ -6,6 +6,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
+import io.sluicemq.broker.capacity.BlockedProducerGate;
 import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.DuplicateIdStore;
@@ -33,6 +34,7 @@ public final class LoopContext {
     public final CrossLoopBackpressure crossLoop;
     public final PeriodicTaskScheduler periodicTasks;
     public final WorkScheduler matching;
+    public final BlockedProducerGate.Listener gateListener;
     /** Shared by all loops. */
     public final DuplicateIdStore duplicateIds;
 
@@ -47,11 +49,13 @@ public final class LoopContext {
 
     /** @param participant may be null */
     public LoopContext(Loop loop, int loops, MemoryBudget budget, DuplicateIdStore duplicateIds,
-            CompletionParticipant participant) {
+            CompletionParticipant participant, BlockedProducerGate.Listener gateListener,
+            ResourceAlarmMonitor.Observer alarmObserver) {
+        this.gateListener = gateListener;
         this.duplicateIds = duplicateIds;
         this.loop = loop;
-        this.metrics = new LoopMetrics(loop, counters);
-        this.alarms = new ResourceAlarmMonitor(loop, metrics.events);
+        this.metrics = new LoopMetrics(loop, loops, counters);
+        this.alarms = new ResourceAlarmMonitor(loop, metrics.events, alarmObserver);
         this.memory = budget.addLoop(loop, queues, counters, alarms);
         this.journalBackpressure = new JournalBackpressure(alarms);
         this.crossLoop = new CrossLoopBackpressure(loop, loops, journalBackpressure);

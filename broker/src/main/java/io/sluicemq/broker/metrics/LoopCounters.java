@@ -22,6 +22,9 @@ public final class LoopCounters {
     // The counters from here to pagedInBytes are exported as metrics but are not in BrokerCounters.
     public final RemovalCounts removals = new RemovalCounts();
     public long redelivered;
+    public long trafficHistoryBytes;
+    public long blockingHistoryBytes;
+    public long evictedEpisodes;
     public long quarantined;
 
     public long xaBranches;
@@ -74,6 +77,9 @@ public final class LoopCounters {
         delivered += other.delivered;
         removals.add(other.removals);
         redelivered += other.redelivered;
+        trafficHistoryBytes += other.trafficHistoryBytes;
+        blockingHistoryBytes += other.blockingHistoryBytes;
+        evictedEpisodes += other.evictedEpisodes;
         quarantined += other.quarantined;
         xaBranches += other.xaBranches;
         xaPrepared += other.xaPrepared;

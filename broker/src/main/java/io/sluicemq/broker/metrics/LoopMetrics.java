@@ -2,11 +2,13 @@ package io.sluicemq.broker.metrics;
 
 import io.sluicemq.api.ConfirmMetrics;
 import io.sluicemq.api.RemovalReason;
+import io.sluicemq.api.admin.BlockingEpisodeBuffer;
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.history.TrafficHistory;
 import io.sluicemq.broker.queue.pending.RateMeter;
 import java.util.HashMap;
 import java.util.Map;
@@ -16,6 +18,8 @@ import java.util.Map;
 public final class LoopMetrics {
 
     public final RecentEventBuffer events;
+    public final BlockingEpisodeBuffer episodes;
+    public final TrafficHistory history;
     public final ConfirmMetrics confirmMetrics;
     public final BlockedProducerMetrics blockedProducers = new BlockedProducerMetrics();
     public final SlowConsumerReporter slowConsumers;
@@ -27,11 +31,15 @@ public final class LoopMetrics {
     private final AuditLogger accessAudit = new AuditLogger(LogEvent.ACCESS_REFUSED, "access");
     private final AuditLogger limitAudit = new AuditLogger(LogEvent.USER_LIMIT_REACHED, "by a limit");
 
-    public LoopMetrics(Loop loop, LoopCounters counters) {
+    public LoopMetrics(Loop loop, int loops, LoopCounters counters) {
         this.loop = loop;
         this.counters = counters;
         this.traffic = new RateMeter(loop.nanoTime());
         this.events = new RecentEventBuffer(loop);
+        this.episodes = new BlockingEpisodeBuffer(loop, BlockingEpisodeBuffer.LIMIT_BYTES / loops);
+        this.history = new TrafficHistory(loop, TrafficHistory.LIMIT_BYTES / loops, () -> new int[] {
+            (int) counters.published, (int) counters.delivered, (int) counters.removals.get(RemovalReason.ACKNOWLEDGED),
+            (int) counters.readyMessages, (int) counters.unsettledMessages, (int) counters.parkedMessages});
         this.confirmMetrics = new ConfirmMetrics(loop);
         this.slowConsumers = new SlowConsumerReporter(loop, events);
     }
@@ -39,6 +47,13 @@ public final class LoopMetrics {
     public MessageRates rates() {
         traffic.setTotals(counters.published, counters.delivered, counters.removals.get(RemovalReason.ACKNOWLEDGED));
         return traffic.sample(loop.nanoTime());
+    }
+
+    /** Forgets the past of a deleted virtual host, whose name another tenant may reuse. */
+    public void removeVirtualHost(String name) {
+        events.removeVirtualHost(name);
+        episodes.removeVirtualHost(name);
+        history.removeVirtualHost(name);
     }
 
     public ProtocolCounters protocol(String name) {

@@ -31,6 +31,10 @@ public final class RecentEventBuffer {
         ofKind.addLast(new BrokerEvent(loop.currentTimeMillis(), kind, virtualHost, subject, text));
     }
 
+    void removeVirtualHost(String name) {
+        events.values().forEach(ofKind -> ofKind.removeIf(each -> each.virtualHost().equals(name)));
+    }
+
     public List<BrokerEvent> all() {
         loop.assertCurrent();
         List<BrokerEvent> all = new ArrayList<>();

@@ -21,6 +21,7 @@ import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.SlowConsumerSettings;
+import io.sluicemq.broker.history.TrafficSeries;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
@@ -107,6 +108,9 @@ public final class Queue implements QueueContext {
     private final QueueConsumers consumers;
     private final ProducerThrottle throttle;
     private final RateMeter rates;
+    /** Null until the queue first changes. */
+    private TrafficSeries traffic;
+    private boolean trafficChanged;
     private final PendingMessages pending;
     private final DequeueHandler dequeue;
     private final AckHandler acks;
@@ -265,9 +269,31 @@ public final class Queue implements QueueContext {
         return effects;
     }
 
+    /** Every change of a message count passes through here, so this also schedules the queue's next history sample. */
     @Override
     public QueueMetricsRecorder metrics() {
+        if (!trafficChanged) {
+            onTrafficChanged();
+        }
         return effects;
+    }
+
+    private void onTrafficChanged() {
+        trafficChanged = true;
+        if (traffic == null) {
+            traffic = new TrafficSeries(virtualHost, () -> {
+                trafficChanged = false;
+                return rates.totalsWith(ready(), unsettled());
+            });
+        }
+        if (!removed) {
+            effects.onTrafficChanged(traffic);
+        }
+    }
+
+    /** Returns null if the queue has never changed. */
+    public TrafficSeries traffic() {
+        return traffic;
     }
 
     @Override
@@ -347,7 +373,7 @@ public final class Queue implements QueueContext {
         }
         scheduled.restore(messages.scheduled());
         effects.addScheduled(scheduled.size());
-        effects.addCounts(0, ready.size(), 0);
+        metrics().addCounts(0, ready.size(), 0);
         rates.countRecovered((long) ready.size() + scheduled.size());
         if (!messages.holds().byBranch().isEmpty()) {
             prepared().restore(messages.holds(), ready, overflow);

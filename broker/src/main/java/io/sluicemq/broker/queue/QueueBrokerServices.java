@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue;
 import io.sluicemq.api.Completion;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.WorkScheduler;
+import io.sluicemq.broker.history.TrafficSeries;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
@@ -26,6 +27,9 @@ public interface QueueBrokerServices extends QueueMemoryAccounting, QueueMetrics
 
     /** The broker-wide memory for definitions, in bytes. May be called on any loop. */
     Quota topologyMemory();
+
+    /** Called for the first change of a queue's message counts after each history sample. */
+    void onTrafficChanged(TrafficSeries series);
 
     /** Removes a deleted queue from the topology. */
     void onRemoved(Queue queue);

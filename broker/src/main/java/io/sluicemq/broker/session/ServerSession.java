@@ -123,7 +123,7 @@ public final class ServerSession
                 context.loop, context.counters, context.memory, context.metrics.blockedProducers,
                 spec.name(), false);
         this.publisher = new PublishHandler(context, admission, host.name());
-        this.alarm = new SessionAlarmState(context, spec.listener());
+        this.alarm = new SessionAlarmState(context, spec);
         this.stallDetector = new OutputStallDetector(this, spec.listener());
         this.addresses = new SessionAddressOperations(
                 this, host, (exchange, key) -> routeFor(CreditReservation.probe(exchange, key)).targets());

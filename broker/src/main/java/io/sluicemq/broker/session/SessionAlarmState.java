@@ -1,5 +1,6 @@
 package io.sluicemq.broker.session;
 
+import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.SessionListener;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -31,6 +32,7 @@ final class SessionAlarmState {
     private final LoopContext context;
     private final ResourceAlarmMonitor alarms;
     private final SessionListener listener;
+    private final SessionSpec spec;
     /** The route of the publish that blocked the session, or else of its latest one. */
     private RoutingResult route = RoutingResult.EMPTY;
     /** Whether that publish was persistent and arrived during a disk alarm. */
@@ -43,10 +45,11 @@ final class SessionAlarmState {
     private boolean closed;
     private Loop.Timer transactionTimeout;
 
-    SessionAlarmState(LoopContext context, SessionListener listener) {
+    SessionAlarmState(LoopContext context, SessionSpec spec) {
         this.context = context;
         this.alarms = context.alarms;
-        this.listener = listener;
+        this.listener = spec.listener();
+        this.spec = spec;
         this.transactions = new SessionTransactions(context, this::refreshLater);
     }
 
@@ -109,6 +112,7 @@ final class SessionAlarmState {
         }
         blocked = !blocked;
         if (blocked) {
+            alarms.onSessionBlocked(reason, spec.virtualHost(), spec.name());
             listener.onResourceAlarm(reason);
         } else {
             publishBlocked = false;

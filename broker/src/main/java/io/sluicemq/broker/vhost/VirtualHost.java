@@ -7,7 +7,6 @@ import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.MessageFormat;
 import io.sluicemq.api.ResourceQuotas;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
-import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
@@ -227,10 +226,7 @@ public final class VirtualHost implements RoutingView {
                 loop.send(context.loop, credits[context.loop.index()].recallTask(created));
             }
         });
-        created.gate().onBlocked(ticket -> contexts[loop.index()].metrics.events.add(
-                BrokerEvent.Kind.LIMIT_REACHED, name, address,
-                ticket.requester().connection() + ", " + ticket.requester().producer() + " is blocked on "
-                        + kind.label() + " '" + address + "': " + created.blockedBy()));
+        created.gate().setListener(contexts[loop.index()].gateListener);
         return created;
     }
 

@@ -15,6 +15,7 @@ import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.deadletter.DeadLetterPublisher;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.SharedMessageState;
+import io.sluicemq.broker.history.TrafficSeries;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
@@ -91,7 +92,15 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
     }
 
     @Override
+    public void onTrafficChanged(TrafficSeries series) {
+        context.metrics.history.onChanged(series);
+    }
+
+    @Override
     public void onRemoved(Queue queue) {
+        if (queue.traffic() != null) {
+            context.metrics.history.onRemoved(queue.traffic());
+        }
         context.counters.queues--;
         context.queues.remove(queue);
         context.memory.holders().onRemoved(queue);

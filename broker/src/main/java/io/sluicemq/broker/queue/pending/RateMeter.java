@@ -60,6 +60,11 @@ public final class RateMeter {
         acknowledged = acknowledgedSum;
     }
 
+    /** Returns the columns of a queue's traffic history. */
+    public int[] totalsWith(int ready, int unacknowledged) {
+        return new int[] {(int) in, (int) out, (int) acknowledged, ready, unacknowledged, 0};
+    }
+
     /** Returns the totals and their rates per second. */
     public MessageRates sample(long nowNanos) {
         if (nowNanos - laterNanos >= MIN_WINDOW_NANOS) {

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10.bridge;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.admin.BlockingEpisode.Subject;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.link.LinkPolicy;
@@ -413,6 +414,12 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
 
     private static boolean isQueueName(String name) {
         return name != null && !name.isEmpty() && PublishDestination.fits(name);
+    }
+
+    LinkBlockRecorder newBlockRecorder(String queue, boolean outgoing) {
+        return new LinkBlockRecorder(environment().broker().blockingEpisodes(loop), new Subject(
+                session.virtualHost(), entry.policy().mode().kind(), entry.name(), queue,
+                (outgoing ? "to " : "from ") + address));
     }
 
     void remove(QueueRoute route) {

@@ -4,6 +4,7 @@ import io.sluicemq.api.ProtocolEngine;
 import io.sluicemq.api.TransportConnection;
 import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.admin.BlockingEpisode.Subject;
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.link.LinkStatus;
@@ -39,6 +40,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     private final UserPrincipal user;
     private final RetryBackoff backoff;
     private final LinkTimer timer;
+    private final LinkBlockRecorder blocks;
     private final Set<String> logged = new HashSet<>();
     private int urlIndex;
     private String hostname;
@@ -62,6 +64,9 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
         this.backoff = new RetryBackoff(
                 entry.maxRetryInterval(), engine.environment().jitterSeed() + entry.name().hashCode());
         this.timer = new LinkTimer(loop);
+        this.blocks = new LinkBlockRecorder(
+                engine.environment().broker().blockingEpisodes(loop),
+                new Subject(config.virtualHost(), entry.policy().mode().kind(), entry.name()));
     }
 
     LinkConfig config() {
@@ -123,6 +128,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     public boolean onOpened(LinkedPeer opened) {
         open = !stopped && hostname.equals(hostnameFor(opened.dialect()));
         if (open) {
+            blocks.clear();
             engine.withLoginRetries(limiter -> limiter.remove(entry.name()));
             timer.start(STABLE_NANOS, () -> {
                 logged.clear();
@@ -161,6 +167,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
         }
         state = refused ? LinkState.REFUSED : LinkState.CONNECTING;
         reason = config.peer().urls().size() == 1 ? cause : url() + ": " + cause;
+        blocks.update(state, List.of(url() + ": " + cause));
         if (logged.size() < MAX_LOGGED_REASONS && logged.add(reason)) {
             LogEvent.PEER_UNAVAILABLE.log(LOG, "No connection for {} to {}: {}", entry.label(), url(), cause);
         }
@@ -199,6 +206,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     /** @param removed whether the configuration no longer has an entry with this name */
     CompletableFuture<Void> stop(boolean removed) {
         stopped = true;
+        blocks.clear();
         engine.withLoginRetries(limiter -> limiter.remove(entry.name()));
         timer.cancel();
         if (open) {

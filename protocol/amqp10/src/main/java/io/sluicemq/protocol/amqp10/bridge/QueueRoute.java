@@ -40,6 +40,8 @@ final class QueueRoute {
     /** Links that the peer has attached and that wait for the active one to end. */
     private final ArrayDeque<RouteLink> waiting = new ArrayDeque<>(0);
     private RouteLink link;
+    /** Null until the route is first blocked. */
+    private LinkBlockRecorder blocks;
     /** Null unless this side watches the queue in order to initiate the link. */
     private QueueDemand demand;
     private boolean inDoubt;
@@ -221,6 +223,9 @@ final class QueueRoute {
     private void remove() {
         retry.cancel();
         expiry.cancel();
+        if (blocks != null) {
+            blocks.clear();
+        }
         peer.remove(this);
     }
 
@@ -246,6 +251,7 @@ final class QueueRoute {
         if (failure != null) {
             failure = null;
             sinceMillis = peer.loop().currentTimeMillis();
+            recordBlock();
         }
     }
 
@@ -266,6 +272,7 @@ final class QueueRoute {
             sinceMillis = peer.loop().currentTimeMillis();
         }
         failure = reason;
+        recordBlock();
     }
 
     void onMessageRefused(String reason) {
@@ -287,6 +294,21 @@ final class QueueRoute {
         }
         state = newState;
         reasons = newReasons;
+        recordBlock();
+    }
+
+    /** Attaching is routine, and a refused message does not stop the link, so neither counts as a block. */
+    private void recordBlock() {
+        if (failure == null && (!state.isBlocked() || state == LinkState.CONNECTING)) {
+            if (blocks != null) {
+                blocks.clear();
+            }
+        } else if (peer.isRunning() && isVisible()) {
+            if (blocks == null) {
+                blocks = peer.newBlockRecorder(queue, outgoing);
+            }
+            blocks.update(failure == null ? state : LinkState.REFUSED, failure == null ? reasons : List.of(failure));
+        }
     }
 
     LinkStatus.Destination status() {

@@ -1,0 +1,125 @@
+package io.sluicemq.broker.engine;
+
+import static io.sluicemq.broker.engine.TestBroker.message;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.TrafficSample;
+import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.history.TrafficHistory;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** The history of rates and depths, in virtual time. */
+class TrafficHistoryTest {
+
+    private final TestBroker broker = new TestBroker(2);
+    private final BrokerAdmin admin = broker.engine.operations(null);
+    private final TestClient client = broker.connect(1);
+
+    @BeforeEach
+    void start() {
+        broker.engine.startTrafficHistory();
+        broker.settle();
+    }
+
+    private void intervals(int count) {
+        broker.loops.advance(TimeUnit.SECONDS.toNanos((long) count * TrafficSample.INTERVAL_SECONDS));
+    }
+
+    private static void publish(TestClient by, String queue, int count) {
+        by.declares(queue, Map.of());
+        for (int i = 0; i < count; i++) {
+            by.publishes(message("", queue, "m"));
+        }
+    }
+
+    private <T> T settled(CompletableFuture<T> future) {
+        broker.settle();
+        return future.join();
+    }
+
+    /** Returns "in out acknowledged ready unacknowledged" for each interval. */
+    private List<String> rows(CompletableFuture<List<TrafficSample>> history) {
+        return settled(history).stream()
+                .map(each -> "%d %d %d %d %d".formatted(
+                        each.in(), each.out(), each.acknowledged(), each.ready(), each.unacknowledged()))
+                .toList();
+    }
+
+    private long bytes() {
+        return settled(admin.metrics()).counters().get("trafficHistoryBytes");
+    }
+
+    @Test
+    void shouldRecordEachIntervalOfAQueueItsVirtualHostAndTheBroker() {
+        intervals(1);
+        publish(client, "q", 5);
+        intervals(2);
+        client.settles(client.gets("q"), Outcome.ACCEPTED);
+        client.gets("q");
+        intervals(1);
+        client.<Long>asks(reply -> client.client.purgeQueue("q", reply)).result();
+        intervals(2);
+
+        List<String> expected = List.of("0 0 0 0 0", "5 0 0 5 0", "0 0 0 5 0", "0 2 1 3 1", "0 0 0 0 1", "0 0 0 0 1");
+        assertThat(rows(admin.trafficHistory("/", "q"))).isEqualTo(expected);
+        assertThat(rows(admin.trafficHistory(List.of("/")))).isEqualTo(expected);
+        assertThat(rows(admin.trafficHistory())).isEqualTo(expected);
+        assertThat(settled(admin.trafficHistory()).getLast().atMillis()).isEqualTo(client.loop.currentTimeMillis());
+    }
+
+    @Test
+    void shouldKeepOneHourAndNeedNoMemoryWithoutChanges() {
+        intervals(5);
+        assertThat(bytes()).isZero();
+        publish(client, "q", 3);
+
+        intervals(360);
+        assertThat(rows(admin.trafficHistory("/", "q"))).hasSize(360).startsWith("3 0 0 3 0", "0 0 0 3 0");
+        assertThat(bytes()).isPositive();
+
+        intervals(2);
+        assertThat(rows(admin.trafficHistory("/", "q"))).hasSize(360).containsOnly("0 0 0 3 0");
+        assertThat(bytes()).isZero();
+    }
+
+    @Test
+    void shouldSeparateVirtualHostsAndCountDeletedQueues() {
+        settled(broker.engine.addVirtualHost("shop", new AddressSettings(List.of()), Map.of()));
+        TestClient tenant = broker.connect(0, "shop");
+        publish(client, "q", 7);
+        publish(tenant, "q", 2);
+        intervals(1);
+        publish(tenant, "q", 1);
+        tenant.<Long>asks(reply -> tenant.client.deleteQueue("q", false, false, reply)).result();
+        intervals(1);
+
+        assertThat(rows(admin.trafficHistory(List.of("shop")))).containsExactly("2 0 0 2 0", "1 0 0 0 0");
+
+        tenant.closes();
+        settled(broker.engine.deleteVirtualHost("shop"));
+        assertThat(rows(admin.trafficHistory(List.of("shop")))).containsOnly("0 0 0 0 0");
+    }
+
+    @Test
+    void shouldKeepTotalsAndTheBusiestQueueAtTheMemoryLimit() {
+        for (int i = 0; i < 1_500; i++) {
+            publish(client, "q" + i, 1);
+        }
+        intervals(1);
+        publish(client, "busy", 50);
+        intervals(1);
+
+        assertThat(bytes()).isPositive().isLessThanOrEqualTo(TrafficHistory.LIMIT_BYTES);
+        assertThat(rows(admin.trafficHistory(List.of("/")))).containsExactly("1500 0 0 1500 0", "50 0 0 1550 0");
+        assertThat(rows(admin.trafficHistory("/", "busy"))).containsExactly("0 0 0 0 0", "50 0 0 50 0");
+        assertThat(rows(admin.trafficHistory("/", "q1499"))).as("no invented past").containsExactly("0 0 0 1 0");
+    }
+}
