@@ -141,6 +141,8 @@ class ClusterCommandsIT {
         nodes.remove("c").close();
         awaitText("b", "/health/ready", "no-quorum");
         assertThat(remote("b", "why")).contains("blocked by the cluster");
+        awaitText("b", "/api/why/history", "\"end\":null");
+        assertThat(remote("b", "why --since 1h")).contains("cluster leadership: blocked for", "no leader is known");
         assertThat(InProcessCli.of(nodes.get("b")).run("declare", "vhost", "late").code()).isOne();
         assertThat(local("a", 1, "user remove ann")).contains("requires a running node");
         assertThat(local("b", 2, "cluster force-recover --yes")).contains("stop the node first");

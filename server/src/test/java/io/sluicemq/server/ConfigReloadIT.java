@@ -176,7 +176,8 @@ class ConfigReloadIT {
             assertThatThrownBy(() -> ask("{\"command\": \"dance\"}"))
                     .isInstanceOf(AdminRequestFailedException.class)
                     .hasMessage(
-                            "unknown command 'dance': expected one of why, addresses, links, release, reload, users, cluster");
+                            "unknown command 'dance': expected one of why, addresses, links, release, reload, users,"
+                                    + " cluster, episodes");
             assertThatThrownBy(() -> ask("{}")).isInstanceOf(AdminRequestFailedException.class);
         }
         assertThat(data.resolve(AdminSocket.FILE)).doesNotExist();

@@ -1,16 +1,24 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.base.option.OptionType;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.management.http.AddressReport;
+import java.time.ZoneId;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 import tools.jackson.databind.JsonNode;
 
 /**
@@ -29,6 +37,7 @@ import tools.jackson.databind.JsonNode;
             "first. Uses the admin socket if --data is given or ./data contains one; otherwise uses HTTP.",
             "",
             "  sluicemq why                          all blocked producers",
+            "  sluicemq why --since 8h               past blocking episodes and their causes",
             "  sluicemq why orders                   an address: a queue or an exchange",
             "  sluicemq why 10.1.2.3:59118 -o json   connections whose name contains this",
             "  sluicemq why --url http://10.1.2.3:15672"
@@ -38,6 +47,13 @@ public final class WhyBlockedCommand implements Callable<Integer> {
     @Parameters(arity = "0..1", paramLabel = "ADDRESS|CONNECTION",
             description = "An address, a bridge or federation, or part of a connection name.")
     private String subject;
+
+    @Option(names = "--since", paramLabel = "DURATION",
+            description = "List the blocking episodes of this period instead, such as 30m, 8h or 2d.")
+    private String since;
+
+    @Spec
+    private CommandSpec spec;
 
     @Mixin
     private AdminSocketOptions socket;
@@ -50,14 +66,30 @@ public final class WhyBlockedCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Map<String, String> query = subject == null ? Map.of() : Map.of("subject", subject);
+        Map<String, String> query = new HashMap<>();
+        if (subject != null) {
+            query.put("subject", subject);
+        }
+        if (since != null) {
+            query.put("since", validSince());
+        }
+        String path = since == null ? HttpApiClient.path("why") : HttpApiClient.path("why", "history");
         return socket.isSelected(broker) || (!broker.isSpecified() && socket.socketExists())
-                ? socket.run(() -> print(socket.request("why", query)))
-                : broker.run(api -> print(api.get(HttpApiClient.path("why"), query)));
+                ? socket.run(() -> print(socket.request(since == null ? "why" : "episodes", query)))
+                : broker.run(api -> print(api.get(path, query)));
+    }
+
+    private String validSince() {
+        try {
+            return OptionType.DURATION.format(OptionType.DURATION.parse(since));
+        } catch (InvalidOptionValueException e) {
+            throw new ParameterException(spec.commandLine(), "--since is '" + since + "': expected " + e.expected(), e);
+        }
     }
 
     private int print(JsonNode response) {
-        output.print(response, () -> lines(response));
+        output.print(response,
+                () -> since == null ? lines(response) : BlockingHistoryReport.lines(response, ZoneId.systemDefault()));
         return 0;
     }
 

@@ -10,9 +10,11 @@ import io.sluicemq.api.admin.AddressView.QueueUsage;
 import io.sluicemq.api.admin.AddressView.SlowConsumerRule;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.management.http.AddressReport;
+import java.time.ZoneId;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 class BlockedProducerReportTest {
 
@@ -27,6 +29,34 @@ class BlockedProducerReportTest {
                 queues);
         JsonNode json = new AddressReport(List.of(address), 0, null).toJson();
         return BlockedProducerReport.lines(AddressReport.fromJson(json), subject);
+    }
+
+    @Test
+    void shouldListEpisodesOldestFirstAndNameTheGaps() {
+        JsonNode history = new JsonMapper().readTree("""
+                {"from": 0, "recorded_since": 60000, "evicted_until": 120000, "left_out": 2, "episodes": [
+                  {"vhost": "", "kind": "alarm", "name": "disk", "queue": "", "peer": "", "start": 7200000, "end": null,
+                   "blocks": 1, "blocked_ms": 4200, "reason": "full", "producers": [], "causes": []},
+                  {"vhost": "/", "kind": "queue", "name": "q\\u001b", "queue": "", "peer": "", "start": 3600000,
+                   "end": 3660000, "blocks": 3, "blocked_ms": 900, "longest_start": 3630000, "longest_ms": 700,
+                   "reason": "max-size-messages 1", "producers": ["channel 1 of shop"], "causes": ["no consumers"]}]}
+                """);
+
+        assertThat(BlockingHistoryReport.lines(history, ZoneId.of("UTC"))).containsExactly(
+                "1970-01-01 01:00:00  queue q\\u001b in virtual host /: blocked for 900 ms, until 1970-01-01 01:01:00",
+                "  3 blocks; the longest lasted 700 ms from 1970-01-01 01:00:30",
+                "  reason: max-size-messages 1",
+                "    no consumers",
+                "  producers:",
+                "    channel 1 of shop",
+                "",
+                "1970-01-01 02:00:00  disk alarm: blocked for 4.2 s, ongoing",
+                "  reason: full",
+                "",
+                "2 blocking episodes since 1970-01-01 00:01:00 (UTC).",
+                "The broker started or became the leader at that time; earlier episodes are only in the log.",
+                "Omitted 2 shorter episodes; name an address or shorten the period.",
+                "The history reached its memory limit; some episodes up to 1970-01-01 00:02:00 were evicted.");
     }
 
     @Test

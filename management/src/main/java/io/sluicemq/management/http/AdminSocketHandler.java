@@ -23,6 +23,7 @@ import tools.jackson.databind.node.ObjectNode;
  *
  * <pre>
  * {"command": "why", …}          GET /api/why; the other fields are query parameters
+ * {"command": "episodes", …}     GET /api/why/history
  * {"command": "addresses", …}    GET /api/addresses, always paginated
  * {"command": "links", …}        GET /api/links, always paginated
  * {"command": "release", …}      releases the in-doubt messages of the link "name"
@@ -41,6 +42,7 @@ public final class AdminSocketHandler implements AdminSocket.Handler {
     private final FlowControlHttpRoutes routes;
     private final LinkHttpRoutes links;
     private final ClusterHttpRoutes cluster;
+    private final HistoryHttpRoutes history;
     private final IntSupplier reloadUsers;
 
     /** @param reloadUsers returns the user count, or throws IllegalArgumentException with one line per problem */
@@ -49,6 +51,7 @@ public final class AdminSocketHandler implements AdminSocket.Handler {
         this.routes = new FlowControlHttpRoutes(broker, new BrokerSnapshotCache(broker), server);
         this.links = new LinkHttpRoutes(broker, server);
         this.cluster = new ClusterHttpRoutes(server);
+        this.history = new HistoryHttpRoutes(broker, server);
         this.reloadUsers = reloadUsers;
     }
 
@@ -57,6 +60,7 @@ public final class AdminSocketHandler implements AdminSocket.Handler {
         String command = request.path("command").asString("");
         return switch (command) {
             case "why" -> query(call -> routes.why(call, false), request);
+            case "episodes" -> query(history::episodes, request);
             case "addresses" -> query(routes::addresses, request);
             case "links" -> query(links::all, request);
             case "release" -> query(links::releaseByName, request);
@@ -65,7 +69,7 @@ public final class AdminSocketHandler implements AdminSocket.Handler {
             case "users" -> reload(() -> ApiJson.object().put("users", reloadUsers.getAsInt()));
             default -> throw new IllegalArgumentException(
                     "unknown command '" + command
-                            + "': expected one of why, addresses, links, release, reload, users, cluster");
+                            + "': expected one of why, addresses, links, release, reload, users, cluster, episodes");
         };
     }
 

@@ -20,8 +20,6 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes and admin socket commands for the cluster. Every node serves them itself, even without a leader. */
 final class ClusterHttpRoutes {
-    /** A shorter wait is ordinary replication latency. */
-    private static final long SLOW_COMMIT_MILLIS = 100;
 
     private static final String NODE = "`node`: the node's name";
 
@@ -143,7 +141,7 @@ final class ClusterHttpRoutes {
                 .put("cluster_id", status.clusterId())
                 .put("node", status.node())
                 .put("state", status.state().label())
-                .put("reason", blockedReason(status).orElse(""))
+                .put("reason", status.blockedReason().orElse(""))
                 .put("leader", status.leader())
                 .put("term", status.term())
                 .put("commit_index", status.commitIndex())
@@ -161,17 +159,5 @@ final class ClusterHttpRoutes {
                 .put("usable_bytes", member.usableBytes())
                 .put("version", member.version()));
         return ApiResponse.of(json);
-    }
-
-    /** Returns why the cluster delays or refuses producers, or empty if it does neither. */
-    static Optional<String> blockedReason(ClusterStatus status) {
-        if (!status.reason().isEmpty()) {
-            return Optional.of(status.reason());
-        }
-        List<String> members = status.waitingFor().isEmpty() ? List.of(status.node()) : status.waitingFor();
-        return status.commitWaitMillis() > SLOW_COMMIT_MILLIS
-                ? Optional.of("confirms have waited " + status.commitWaitMillis()
-                        + " ms for replication; not yet synced by " + String.join(", ", members))
-                : Optional.empty();
     }
 }

@@ -122,7 +122,7 @@ final class FlowControlHttpRoutes {
         try {
             ObjectNode report = addressReport(call, brief);
             server.cluster()
-                    .flatMap(cluster -> ClusterHttpRoutes.blockedReason(cluster.status()))
+                    .flatMap(cluster -> cluster.status().blockedReason())
                     .ifPresent(reason -> report.put("cluster", reason));
             return ApiResponse.of(report);
         } catch (ClusterUnavailableException e) {

@@ -68,6 +68,7 @@ public final class HttpApi {
         routes.addAll(links.routes());
         routes.addAll(new XaHttpRoutes(broker).routes());
         routes.addAll(new FlowMapHttpRoutes(broker, snapshots, links).routes());
+        routes.addAll(new HistoryHttpRoutes(broker, server).routes());
         routes.addAll(new ClusterHttpRoutes(server).routes());
         routes.addAll(extraRoutes);
         routes.add(OpenApiGenerator.route(server.version(), () -> router().routes()));
@@ -173,7 +174,7 @@ public final class HttpApi {
         }
         HttpRoute route = match.route();
         AdminLogin login = null;
-        if (!route.isOpen()) {
+        if (route.authenticates(request.headers().get("authorization"))) {
             login = authenticator.authenticate(request.headers().get("authorization"), request.peer());
             if (!login.hasRole(route.role())) {
                 throw ApiException.forbidden(missingRole(login.user().name(), route.role()));

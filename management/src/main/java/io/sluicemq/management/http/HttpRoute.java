@@ -10,11 +10,12 @@ import java.util.List;
  * @param method {@code GET} (which also serves {@code HEAD}), {@code PUT}, {@code POST} or {@code DELETE}
  * @param path a template: {@code {name}} matches one decoded segment, and {@code {name*}} the rest of the path
  * @param role the required role; null if no authentication is required
+ * @param anonymous whether a request without credentials is served despite {@code role}
  * @param body a description of the request body; null if there is none
  */
 public record HttpRoute(
-        String method, String path, AdminRole role, String summary, List<Parameter> query, String body,
-        Handler handler) {
+        String method, String path, AdminRole role, boolean anonymous, String summary, List<Parameter> query,
+        String body, Handler handler) {
 
     public HttpRoute {
         query = List.copyOf(query);
@@ -32,30 +33,30 @@ public record HttpRoute(
 
     /** Creates a GET route that requires no authentication. */
     public static HttpRoute open(String path, String summary, Handler handler) {
-        return new HttpRoute("GET", path, null, summary, List.of(), null, handler);
+        return new HttpRoute("GET", path, null, true, summary, List.of(), null, handler);
     }
 
     public static HttpRoute get(String path, AdminRole role, String summary, Handler handler) {
-        return new HttpRoute("GET", path, role, summary, List.of(), null, handler);
+        return new HttpRoute("GET", path, role, false, summary, List.of(), null, handler);
     }
 
     public static HttpRoute put(String path, AdminRole role, String summary, String body, Handler handler) {
-        return new HttpRoute("PUT", path, role, summary, List.of(), body, handler);
+        return new HttpRoute("PUT", path, role, false, summary, List.of(), body, handler);
     }
 
     public static HttpRoute post(String path, AdminRole role, String summary, String body, Handler handler) {
-        return new HttpRoute("POST", path, role, summary, List.of(), body, handler);
+        return new HttpRoute("POST", path, role, false, summary, List.of(), body, handler);
     }
 
     public static HttpRoute delete(String path, AdminRole role, String summary, Handler handler) {
-        return new HttpRoute("DELETE", path, role, summary, List.of(), null, handler);
+        return new HttpRoute("DELETE", path, role, false, summary, List.of(), null, handler);
     }
 
     /** Returns a copy with an additional query parameter. */
     public HttpRoute with(String name, String type, String description) {
         List<Parameter> more = new ArrayList<>(query);
         more.add(new Parameter(name, type, description));
-        return new HttpRoute(method, path, role, summary, more, body, handler);
+        return new HttpRoute(method, path, role, anonymous, summary, more, body, handler);
     }
 
     /** Returns a copy with the standard list parameters. */
@@ -71,7 +72,18 @@ public record HttpRoute(
 
     /** Returns whether the route is accessible without authentication. */
     public boolean isOpen() {
-        return role == null;
+        return anonymous;
+    }
+
+    /** Returns a copy that also serves requests without credentials. A user who logs in still needs the role. */
+    public HttpRoute allowingAnonymous() {
+        return new HttpRoute(method, path, role, true, summary, query, body, handler);
+    }
+
+    /** Other schemes count as anonymous, because Prometheus often sends one bearer token to all its targets. */
+    boolean authenticates(String authorization) {
+        return !anonymous || (role != null && authorization != null
+                && authorization.regionMatches(true, 0, "Basic ", 0, "Basic ".length()));
     }
 
     List<String> segments() {

@@ -26,13 +26,13 @@ public final class MetricsHttpRoutes implements AutoCloseable {
 
     public List<HttpRoute> routes() {
         String summary = "Metrics in the Prometheus or OpenMetrics text format, depending on the Accept header";
-        return List.of(options.open()
-                ? HttpRoute.open("/metrics", summary, this::metrics)
-                : HttpRoute.get("/metrics", AdminRole.MONITOR, summary, this::metrics));
+        HttpRoute route = HttpRoute.get("/metrics", AdminRole.MONITOR, summary, this::metrics);
+        return List.of(options.open() ? route.allowingAnonymous() : route);
     }
 
     private ApiResponse metrics(ApiRequest call) {
-        if (!options.open() && !server.virtualHostLimits().keySet().stream().allMatch(call.login().user()::canAccess)) {
+        if (call.login() != null
+                && !server.virtualHostLimits().keySet().stream().allMatch(call.login().user()::canAccess)) {
             throw ApiException.forbidden("metrics require access to all virtual hosts, which user '"
                     + call.login().user().name() + "' does not have");
         }

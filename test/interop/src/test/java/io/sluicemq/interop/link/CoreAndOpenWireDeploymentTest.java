@@ -100,6 +100,8 @@ class CoreAndOpenWireDeploymentTest extends LinkedBrokers {
                 "sluicemq_consumers{protocol=\"" + protocol + "\"} 1.0",
                 "sluicemq_producers_blocked 1.0");
         eventually(() -> assertThat(get(broker, "/api/why")).doesNotContain(BLOCKED));
+        assertThat(get(broker, "/api/why/history"))
+                .contains("\"name\":\"orders\"", "\"reason\":\"max-size-messages 1\"", "1 consumer");
     }
 
     private ConnectionFactory plain(String protocol, int port) {
