@@ -22,6 +22,19 @@ export function logOut() {
     sessionStorage.removeItem(KEY);
 }
 
+let loginChange = null;
+
+/** Runs a request that changes the user's own password. Other requests wait, so that none is rejected meanwhile. */
+export async function replaceLogin(name, password, change) {
+    const changed = change().then(() => logIn(name, password));
+    loginChange = changed.catch(() => {}); // the caller reports the failure
+    try {
+        await changed;
+    } finally {
+        loginChange = null;
+    }
+}
+
 let logoutHandler = () => {};
 
 /** Registers the handler for rejected credentials. */
@@ -42,6 +55,9 @@ export function query(parameters) {
 }
 
 async function request(method, url, {body, headers, signal} = {}) {
+    if (loginChange) {
+        await loginChange;
+    }
     const authorization = sessionStorage.getItem(KEY);
     if (authorization === null) {
         throw new ApiError(401, 'not_authorised', 'not logged in');
@@ -82,7 +98,7 @@ async function request(method, url, {body, headers, signal} = {}) {
     }
     const failure = new ApiError(
         response.status, json?.error ?? 'failed', json?.reason ?? response.status + ' ' + response.statusText);
-    if (response.status === 401 && sessionStorage.getItem(KEY) === authorization) {
+    if (response.status === 401 && !loginChange && sessionStorage.getItem(KEY) === authorization) {
         logOut();
         logoutHandler(failure);
     }

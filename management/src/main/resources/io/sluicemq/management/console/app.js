@@ -14,10 +14,13 @@ import {exchange, exchanges} from './pages/exchanges.js';
 import {connection, connections} from './pages/connections.js';
 import {cluster} from './pages/cluster.js';
 import {events} from './pages/events.js';
+import {episodes} from './pages/episodes.js';
 import {settings} from './pages/settings.js';
+import {user, users} from './pages/users.js';
+import {permissions} from './pages/permissions.js';
+import {vhost, vhosts} from './pages/vhosts.js';
 
 const POLL_INTERVAL_MS = 2000;
-const HISTORY_MS = 10 * 60_000;
 const THEME = 'sluicemq.theme';
 
 /** Pages by first path segment, then by the number of remaining segments. */
@@ -30,18 +33,24 @@ const PAGES = {
     connections: {0: connections, 1: connection},
     cluster: {0: cluster},
     events: {0: events},
+    why: {0: episodes},
+    vhosts: {0: vhosts, 1: vhost},
+    users: {0: users, 1: user},
+    permissions: {0: permissions},
     settings: {0: settings},
 };
 
+/** Entries of [first path segment, text, required role]. */
 const MENU = [
-    ['', 'Overview'], ['flow', 'Flow map'], ['queues', 'Queues'], ['addresses', 'Addresses'], ['exchanges', 'Exchanges'],
-    ['connections', 'Connections'], ['events', 'Events'], ['cluster', 'Cluster'], ['settings', 'Settings'],
+    ['', 'Overview'], ['flow', 'Flow map'], ['why', 'Why blocked'], ['queues', 'Queues'], ['addresses', 'Addresses'],
+    ['exchanges', 'Exchanges'], ['connections', 'Connections'], ['events', 'Events'], ['cluster', 'Cluster'], ['vhosts', 'Virtual hosts'],
+    ['users', 'Users', 'administrator'], ['permissions', 'Permissions', 'administrator'], ['settings', 'Settings', 'administrator'],
 ];
 
 const model = {
     me: null, // {name, role}
     hosts: [],
-    samples: [], // timestamped overview responses, oldest first
+    overview: null,
     route: null,
     data: null,
     failure: null, // a 4xx response to the page's request
@@ -129,8 +138,7 @@ function context() {
         route,
         params: route.params,
         state: route.state,
-        samples: model.samples,
-        overview: model.samples.at(-1),
+        overview: model.overview,
         hosts: model.hosts,
         me: model.me,
         canOperate: model.me.role === 'operator' || model.me.role === 'administrator',
@@ -146,6 +154,9 @@ function context() {
 function done(text, hash) {
     model.notice = {text, severity: 'good', survivesNavigation: hash !== undefined};
     announce(text);
+    if (['vhosts', 'users', 'permissions'].includes(model.route.first)) {
+        hostsPoll.now();
+    }
     if (hash !== undefined) {
         location.hash = hash;
         return;
@@ -220,15 +231,8 @@ const overviewPoll = poll(POLL_INTERVAL_MS, catchingBugs('overview', async signa
         return;
     }
     const sample = await api.get('/api/overview', signal);
-    const last = model.samples.at(-1);
-    sample.at = Date.now();
-    sample.gap = last !== undefined && sample.at - last.at > 15_000;
-    if (last && last.started !== sample.started) {
-        sample.gap = true; // the broker was restarted or replaced
-    }
-    model.samples = model.samples.filter(each => each.at > sample.at - HISTORY_MS);
-    model.samples.push(sample);
-    announceChanges(last, sample);
+    announceChanges(model.overview, sample);
+    model.overview = sample;
     render();
 }), connectivityListener('overview'));
 
@@ -297,7 +301,7 @@ api.onLoggedOut(() => {
 function clearSession() {
     polls.forEach(each => each.stop());
     closeDialog();
-    Object.assign(model, {me: null, samples: [], data: null, failure: null, notice: null, hosts: [], route: parseRoute()});
+    Object.assign(model, {me: null, overview: null, data: null, failure: null, notice: null, hosts: [], route: parseRoute()});
     model.pollFailures.clear();
     model.internalErrors.clear();
 }
@@ -377,6 +381,7 @@ function setTheme(name) {
 
 function shell() {
     const {page} = model.route;
+    const menu = MENU.filter(([, , role]) => !role || role === model.me.role);
     return [
         h('a', {
             class: 'skip', href: '#main', key: 'skip', onclick: event => {
@@ -386,7 +391,7 @@ function shell() {
         }, 'Skip to content'),
         h('header', {class: 'top', key: 'top'},
             h('a', {class: 'brand', href: '#/'}, h('img', {src: 'console/icon.svg', alt: '', width: '26', height: '26'}), 'SluiceMQ'),
-            h('span', {class: 'node wide'}, model.samples.at(-1)?.node || ''),
+            h('span', {class: 'node wide'}, model.overview?.node || ''),
             h('span', {class: 'health'}, health()),
             h('button', {
                 type: 'button', class: 'menu-button', 'aria-expanded': String(model.menuOpen), 'aria-controls': 'menu',
@@ -396,7 +401,7 @@ function shell() {
                 },
             }, 'Menu')),
         h('div', {class: 'side' + (model.menuOpen ? ' open' : ''), id: 'menu', key: 'menu'},
-            h('nav', {'aria-label': 'Console'}, h('ul', null, MENU.map(([first, text]) => h('li', {key: first},
+            h('nav', {'aria-label': 'Console'}, h('ul', null, menu.map(([first, text]) => h('li', {key: first},
                 h('a', {
                     href: first === '' ? '#/' : link(first),
                     'aria-current': first === model.route.first ? 'page' : null,
@@ -416,7 +421,7 @@ function shell() {
 }
 
 function health() {
-    const last = model.samples.at(-1);
+    const last = model.overview;
     if (model.pollFailures.size > 0) {
         return chip('bad', 'not reachable');
     }

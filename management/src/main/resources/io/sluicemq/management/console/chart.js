@@ -21,7 +21,7 @@ function axisTicks(max) {
 }
 
 /**
- * @param samples [{at, …}], oldest first; a sample with `gap` starts a new line segment
+ * @param samples [{at, …}], oldest first
  * @param lines [{name, of(sample), key}]: the key selects the colour and dash pattern
  * @param format formats a value
  * @param unit the suffix of axis labels
@@ -36,6 +36,7 @@ export function chart({heading, samples, lines, format, unit = '', spanMs, min =
     const y = value => TOP + (HEIGHT - TOP - BOTTOM) * (1 - value / max);
     const now = shown.at(-1);
     const minutes = Math.round(spanMs / 60_000);
+    const ticks = minutes % 6 === 0 ? 6 : 5;
     return h('figure', {class: 'chart'},
         h('figcaption', null,
             h('h2', null, heading),
@@ -51,10 +52,10 @@ export function chart({heading, samples, lines, format, unit = '', spanMs, min =
             levels.map((level, i) => h('g', {key: 'level' + i, class: 'grid'},
                 h('path', {d: `M${LEFT} ${y(level)}H${WIDTH - RIGHT}`}),
                 h('text', {x: LEFT - 6, y: y(level) + 4, 'text-anchor': 'end'}, f.round(level) + unit))),
-            Array.from({length: minutes + 1}, (_, i) => h('text', {
-                key: 'minute' + i, class: 'tick', x: LEFT + (WIDTH - LEFT - RIGHT) * i / minutes, y: HEIGHT - 5,
-                'text-anchor': i === 0 ? 'start' : i === minutes ? 'end' : 'middle',
-            }, i === minutes ? 'now' : '−' + (minutes - i) + ' min')),
+            Array.from({length: ticks + 1}, (_, i) => h('text', {
+                key: 'minute' + i, class: 'tick', x: LEFT + (WIDTH - LEFT - RIGHT) * i / ticks, y: HEIGHT - 5,
+                'text-anchor': i === 0 ? 'start' : i === ticks ? 'end' : 'middle',
+            }, i === ticks ? 'now' : '−' + minutes * (ticks - i) / ticks + ' min')),
             lines.map(line => h('path', {key: line.key, class: 'line ' + line.key, d: path(shown, line, x, y, from)}))),
         h('details', {class: 'numbers'}, h('summary', null, 'Show as table'), numbers(heading, shown, lines, format)));
 }
@@ -66,7 +67,7 @@ function path(samples, line, x, y, from) {
         if (sample.at < from) {
             continue;
         }
-        d += (down && !sample.gap ? 'L' : 'M') + x(sample.at).toFixed(1) + ' ' + y(line.of(sample)).toFixed(1);
+        d += (down ? 'L' : 'M') + x(sample.at).toFixed(1) + ' ' + y(line.of(sample)).toFixed(1);
         down = true;
     }
     return d || 'M0 0';

@@ -198,8 +198,17 @@ export function listOrder(params, setParams, defaults, textColumns) {
     };
 }
 
-/** The name filter and the virtual host selector. */
-export function filters(params, setParams, hosts, label) {
+/** Filters and pages a list that the API returns whole. `matches(item, part)` receives the name filter in lower case. */
+export function localPage(all, params, matches) {
+    const found = all.filter(each => matches(each, (params.get('name') || '').toLowerCase()));
+    const pages = Math.max(1, Math.ceil(found.length / PAGE_SIZE));
+    const page = Math.min(pages, listQuery(params, {}).page);
+    const items = found.slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE);
+    return {items, page, page_count: pages, page_size: PAGE_SIZE, item_count: items.length, filtered_count: found.length, total_count: all.length};
+}
+
+/** The name filter, the virtual host selector and any further controls. */
+export function filters(params, setParams, hosts, label, ...more) {
     return h('form', {class: 'filters', role: 'search', onsubmit: event => event.preventDefault()},
         h('label', null, h('span', null, label), h('input', {
             type: 'search', name: 'name', value: params.get('name') || '', autocomplete: 'off', spellcheck: 'false',
@@ -207,7 +216,7 @@ export function filters(params, setParams, hosts, label) {
         })),
         hosts && hosts.length > 1 && h('label', null, h('span', null, 'Virtual host'), h('select', {
             name: 'vhost', value: params.get('vhost') || '', onchange: event => setParams({vhost: event.target.value, page: ''}),
-        }, h('option', {value: ''}, 'all'), hosts.map(each => h('option', {value: each, key: each}, each)))));
+        }, h('option', {value: ''}, 'all'), hosts.map(each => h('option', {value: each, key: each}, each)))), ...more);
 }
 
 let timer;
@@ -271,7 +280,8 @@ export function showDialog({heading, text, fields = [], button, danger, action, 
             ? element('select', {name: field.name}, ...field.options.map(([value, label]) => element('option', {value}, label)))
             : element(field.rows ? 'textarea' : 'input', {
                 name: field.name, type: field.rows ? null : field.type || 'text', rows: field.rows,
-                required: field.required, min: field.min, max: field.max, autocomplete: 'off', spellcheck: 'false',
+                required: field.required, min: field.min, max: field.max, spellcheck: 'false',
+                autocomplete: field.type === 'password' ? 'new-password' : 'off',
             });
         if (field.value !== undefined) {
             input.value = field.value;
@@ -318,7 +328,13 @@ export function showDialog({heading, text, fields = [], button, danger, action, 
     dialog.showModal();
 }
 
+/** A mistake in a dialog's input that the console detects itself. */
+export class InputError extends Error {}
+
 export function errorText(failure) {
+    if (failure instanceof InputError) {
+        return failure.message;
+    }
     if (!(failure instanceof ApiError)) {
         console.error(failure);
         return 'Internal console error: ' + failure.message;

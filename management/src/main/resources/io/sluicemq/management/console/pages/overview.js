@@ -3,25 +3,25 @@
 import {h} from '../dom.js';
 import * as api from '../api.js';
 import * as f from '../format.js';
-import {chart} from '../chart.js';
 import {chip, detailList, meter, panel, table, title} from '../components.js';
 import {eventTable} from './events.js';
+import {historyCharts, loadHistory} from './history.js';
 import {blockedPanel} from './why.js';
 
-const SPAN_MS = 5 * 60_000;
 const LAG_MS = 50;
 
 export const overview = {
     title: () => 'Overview',
 
     async load(context, signal) {
-        const [why, events] = await Promise.all([
-            api.get('/api/why', signal), api.get('/api/events?count=8', signal),
+        const [why, events, history] = await Promise.all([
+            api.get('/api/why', signal), api.get('/api/events?count=8', signal), loadHistory('/api/history', context.state, signal),
         ]);
-        return {why, events};
+        return {why, events, history};
     },
 
-    view({why, events}, {overview: last, samples}) {
+    view({why, events, history}, context) {
+        const last = context.overview;
         if (!last) {
             return [title('Overview'), h('p', {class: 'muted'}, 'Loading…')];
         }
@@ -38,23 +38,7 @@ export const overview = {
                 tile('Unacknowledged', f.short(last.queue_totals.messages_unacknowledged), 'messages'),
                 tile('Blocked', f.short(last.counters.parkedMessages), 'messages waiting for capacity')),
             blockedPanel(why, last),
-            h('div', {class: 'two'},
-                h('div', {class: 'panel'}, chart({
-                    heading: 'Messages per second', samples, spanMs: SPAN_MS, format: f.rate, unit: '/s', min: 10,
-                    lines: [
-                        {name: 'In', key: 's1', of: each => each.message_stats.publish_details.rate},
-                        {name: 'Out', key: 's2', of: each => each.message_stats.deliver_get_details.rate},
-                        {name: 'Acknowledged', key: 's3', of: each => each.message_stats.ack_details.rate},
-                    ],
-                })),
-                h('div', {class: 'panel'}, chart({
-                    heading: 'Messages in queues', samples, spanMs: SPAN_MS, format: f.short, min: 10,
-                    lines: [
-                        {name: 'Ready', key: 's1', of: each => each.queue_totals.messages_ready},
-                        {name: 'Unacknowledged', key: 's2', of: each => each.queue_totals.messages_unacknowledged},
-                        {name: 'Blocked', key: 's3', of: each => each.counters.parkedMessages},
-                    ],
-                }))),
+            historyCharts(history, {stats, totals: last.queue_totals, blocked: last.counters.parkedMessages}, context),
             h('div', {class: 'two'},
                 panel('Broker', detailList([
                     ['Version', last.product_name + ' ' + last.product_version],

@@ -8,22 +8,24 @@ import {
     declaredLimits, panel, state, table, title, queueWarnings,
 } from '../components.js';
 import {ACTIONS, getFields, getMessages} from './actions.js';
+import {historyCharts, loadHistory} from './history.js';
 import {explainBlocking} from './why.js';
 
 export const queue = {
     title: ({rest}) => 'Queue ' + rest[1],
 
-    async load({route}, signal) {
+    async load({route, state: pageState}, signal) {
         const [vhost, name] = route.rest;
-        const [info, bindings, addresses] = await Promise.all([
+        const [info, bindings, addresses, history] = await Promise.all([
             api.get(api.path('queues', vhost, name), signal),
             api.get(api.path('queues', vhost, name, 'bindings'), signal),
             api.get(api.path('addresses', vhost, name), signal),
+            loadHistory(api.path('history', vhost, name), pageState, signal),
         ]);
-        return {info, bindings, address: addresses.find(each => each.kind === 'queue')};
+        return {info, bindings, history, address: addresses.find(each => each.kind === 'queue')};
     },
 
-    view({info, bindings, address}, context) {
+    view({info, bindings, history, address}, context) {
         const rates = info.message_stats;
         return [
             title(['Queue ', h('span', {class: 'name'}, info.name)], state(info.state), queueWarnings(info)),
@@ -37,6 +39,7 @@ export const queue = {
                 tile('Acknowledged', f.rate(rates.ack_details.rate), f.short(rates.ack) + ' total'),
                 tile('Oldest', f.duration(info.oldest_message_age_ms), info.messages_ready === 0 ? 'no ready message'
                     : info.oldest_message_age_ms === null ? 'paged out, age unknown' : 'ready message')),
+            historyCharts(history, {stats: rates, totals: info}, context),
             h('div', {class: 'two'},
                 panel('Limits', detailList([
                     ['Usage', usageMeter(info)],
@@ -111,9 +114,12 @@ const tile = (name, value, more) => h('li', null,
     h('span', {class: 'name'}, name), h('b', null, value), h('span', {class: 'muted'}, more));
 
 function actions(info, context) {
-    const map = h('a', {class: 'button', href: link('flow', 'queue', info.vhost, info.name)}, 'Show in flow map');
+    const links = [
+        h('a', {class: 'button', href: link('flow', 'queue', info.vhost, info.name)}, 'Show in flow map'),
+        h('a', {class: 'button', href: link('why') + api.query({name: info.name})}, 'Blocking episodes'),
+    ];
     if (!context.canOperate) {
-        return h('div', {class: 'actions'}, map, readOnlyHint());
+        return h('div', {class: 'actions'}, links, readOnlyHint());
     }
     const action = (name, text, danger) => h('button', {
         type: 'button', class: danger ? 'danger' : null,
@@ -122,7 +128,7 @@ function actions(info, context) {
             done: message => context.done(message, name === 'delete' ? '#/queues' : undefined),
         }),
     }, text);
-    return h('div', {class: 'actions', role: 'group', 'aria-label': 'Actions'}, map,
+    return h('div', {class: 'actions', role: 'group', 'aria-label': 'Actions'}, links,
         action('publish', 'Publish…'),
         h('button', {type: 'button', onclick: () => showGetDialog(info, context)}, 'Get messages…'),
         action('move', 'Move…'),

@@ -3,16 +3,14 @@
 import {h} from '../dom.js';
 import * as api from '../api.js';
 import {panel, table, title} from '../components.js';
+import {forAdministrators} from './administration.js';
 
-export const settings = {
+export const settings = forAdministrators({
     title: () => 'Settings',
 
-    load: ({me}, signal) => me.role === 'administrator' ? api.get('/api/settings', signal) : {},
+    load: (context, signal) => api.get('/api/settings', signal),
 
-    view(data, {params, setParams, me}) {
-        if (me.role !== 'administrator') {
-            return [title('Settings'), h('p', null, 'Settings require the administrator role; ' + me.name + ' has the role ' + me.role + '.')];
-        }
+    view(data, {params, setParams}) {
         const part = (params.get('name') || '').toLowerCase();
         const all = Object.entries(data);
         const rows = all.filter(([key, value]) => (key + ' ' + value).toLowerCase().includes(part));
@@ -34,4 +32,4 @@ export const settings = {
             })),
         ];
     },
-};
+});

@@ -1,13 +1,13 @@
 package io.sluicemq.test.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.SlowConsumerPolicy;
 import io.sluicemq.server.AddressOptions;
@@ -24,6 +24,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -34,7 +35,9 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.openqa.selenium.JavascriptException;
 import org.openqa.selenium.Keys;
 import tools.jackson.databind.JsonNode;
@@ -49,7 +52,8 @@ class ConsoleTest {
     private static final List<String> PAGES = List.of(
             "", "flow", "queues", "queues/%2F/orders", "addresses", "exchanges", "exchanges/%2F/stocks", "connections",
             "queues/%2F/reports", "events", "settings", "flow/queue/%2F/orders", "flow/exchange/%2F/stocks",
-            "flow/vhost/%2F/-", "cluster", "nothing/of/that");
+            "flow/vhost/%2F/-", "cluster", "why", "users", "permissions", "vhosts", "vhosts/other",
+            "nothing/of/that");
 
     private static final String ALL =
             "['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice']";
@@ -64,11 +68,12 @@ class ConsoleTest {
     private static String axe;
 
     @BeforeAll
-    static void start() throws Exception {
+    static void start(@TempDir Path data) throws Exception {
         browser = new ConsoleDriver();
         broker = SluiceMQ.builder()
                 .port(0)
                 .httpPort(0)
+                .data(data)
                 .virtualHosts("/", "other")
                 .ioThreads(2)
                 .addressSettings(
@@ -81,6 +86,8 @@ class ConsoleTest {
                 .role("guest", AdminRole.ADMINISTRATOR)
                 .user("moni", "look")
                 .role("moni", AdminRole.MONITOR)
+                .user("tenant", "look", Set.of("other"))
+                .role("tenant", AdminRole.MONITOR)
                 .start();
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker.amqpUri());
@@ -403,8 +410,13 @@ class ConsoleTest {
                         .isZero();
             }
             assertThat(browser.text()).contains("blocked for").contains("is stalled");
-            go("settings");
-            awaitText("Settings require the administrator role; moni has the role monitor.");
+            for (String page : List.of("settings", "users", "users/guest", "permissions")) {
+                go(page);
+                awaitText("This page requires the administrator role; moni has the role monitor.");
+                assertThat(is("document.querySelector('#menu a[href=\"#/" + page + "\"]')")).as(page).isFalse();
+            }
+            go("vhosts/other");
+            awaitText("Changes require the administrator role.");
             go("flow");
             awaitElement(".map a.blocked");
         } finally {
@@ -619,6 +631,127 @@ class ConsoleTest {
         assertThat(closeReason.get(20, TimeUnit.SECONDS)).contains("too old a client");
         awaitText("the victim.");
         assertThat(browser.eval("location.hash").asString()).isEqualTo("#/connections");
+    }
+
+    // ---- history
+
+    private static final String CHART_ROWS = "document.querySelectorAll('.chart')[1].querySelectorAll('tbody tr')";
+
+    @Test
+    void shouldShowThePastAsSoonAsAPageOpens() {
+        // The broker takes its first sample after ten seconds.
+        until(CHART_ROWS + ".length > 1");
+        for (String page : List.of("", "queues/%2F/orders")) {
+            openDirectly(page);
+            awaitElement(".chart");
+            assertThat(browser.eval(CHART_ROWS + ".length").asInt()).as(page).isGreaterThan(1);
+            assertThat(browser.text()).contains("−60 min");
+        }
+        assertThat(browser.eval(CHART_ROWS + "[1].cells[2].textContent").asString()).as("unacknowledged").isEqualTo("2");
+
+        click("Blocking episodes");
+        awaitText("queue orders: 14 ready, 2 unacknowledged, 1 consumer");
+        assertThat(browser.eval("document.querySelector('[aria-label=\"Blocking episodes\"]').innerText").asString())
+                .contains("ongoing", "Reason: max-size-bytes 20000", "the shop", "The broker started");
+
+        click("Log out");
+        browser.eval("location.hash = '#/'");
+        logIn("tenant", "look");
+        try {
+            until(CHART_ROWS + ".length > 1");
+            assertThat(browser.eval("[...document.querySelectorAll('.chart td')].map(each => each.textContent)")
+                    .valueStream().map(JsonNode::asString)).containsOnly("0", "0/s");
+            go("why");
+            awaitText("No episodes in this period.");
+        } finally {
+            click("Log out");
+            awaitElement("[name=password]");
+        }
+    }
+
+    // ---- administration
+
+    /** Opens a dialog, fills in pairs of field name and value, and submits it. */
+    private static void submitDialog(String button, String... fields) {
+        click(button);
+        for (int i = 0; i < fields.length; i += 2) {
+            fill(fields[i], fields[i + 1]);
+        }
+        submit();
+    }
+
+    @Test
+    void shouldManageAVirtualHostAUserAndItsPermissions() throws Exception {
+        String name = "ann/%2F <b>";
+        go("vhosts");
+        submitDialog("Add virtual host…", "name", "other");
+        awaitDialogError("The virtual host other already exists.");
+        fill("name", "eu/shop");
+        submit();
+        awaitText("Virtual host eu/shop");
+        submitDialog("Edit…", "description", "The web shop", "tags", "eu, prod");
+        awaitText("eu, prod");
+        submitDialog("Set limit…", "limit", "max-queues", "value", "7");
+        awaitText("max-queues = 7");
+
+        go("users");
+        submitDialog("Add user…", "name", name, "password", "typo");
+        awaitDialogError("The passwords do not match.");
+        assertThat(violations(ALL)).isEmpty();
+        screenshot("add-user", "light");
+        fill("password", "");
+        submit();
+        awaitText("No permissions.");
+        submitDialog("Grant…", "vhost", "eu/shop", "configure", "^mine", "read", "");
+        awaitText("^mine");
+        assertThat(broker.users().find(name).orElseThrow().permissions().orElseThrow()).containsEntry(
+                "eu/shop", new PermissionPatterns(List.of("regex:^mine"), List.of("#"), List.of()));
+        submitDialog("Edit…", "role", "administrator");
+        awaitText("Changed user " + name);
+        assertThat(violations(ALL)).isEmpty();
+        screenshot("stored-user", "light");
+
+        go("permissions?name=ann");
+        submitDialog("Revoke…");
+        awaitText("No permissions.");
+
+        go("users");
+        click(name);
+        submitDialog("Delete…");
+        awaitText("Deleted user");
+        go("vhosts/eu%2Fshop");
+        submitDialog("Delete…", "name", "shop");
+        awaitDialogError("The name does not match.");
+        fill("name", "eu/shop");
+        submit();
+        awaitText("All virtual hosts");
+        assertThat(browser.eval("document.querySelector('tbody').innerText").asString()).doesNotContain("eu/shop");
+        assertThat(broker.users().find(name)).isEmpty();
+        assertThat(browser.drainErrors()).as("polls of a deleted resource").allMatch(each -> each.contains("404"));
+    }
+
+    /** Hashes passwords several times. */
+    @Test
+    @Tag("extended")
+    void shouldStayLoggedInAfterChangingTheOwnPassword() {
+        go("users");
+        submitDialog("Add user…", "name", "bob", "password", "first", "repeated", "first", "role", "administrator");
+        awaitText("Added user bob");
+        click("Log out");
+        logIn("bob", "first");
+
+        submitDialog("Change password…", "password", "second", "repeated", "second");
+        awaitText("Changed the password of bob");
+        go("vhosts");
+        awaitText("All virtual hosts");
+
+        click("Log out");
+        logIn("guest", "guest");
+        awaitText("All virtual hosts");
+        go("users/bob");
+        submitDialog("Delete…");
+        awaitText("Deleted user bob");
+        browser.drainErrors(); // polls may have been in flight with the old password or for the deleted user
     }
 
     // ---- accessibility and layout

@@ -1,0 +1,55 @@
+// Parts shared by the pages for users, permissions and virtual hosts.
+
+import {h} from '../dom.js';
+import * as api from '../api.js';
+import {InputError, showDialog, title} from '../components.js';
+
+export const isAdministrator = me => me.role === 'administrator';
+
+/** Restricts a page to administrators. Other users get an explanation, and no request is sent for them. */
+export const forAdministrators = page => ({
+    title: page.title,
+    load: (context, signal) => isAdministrator(context.me) ? page.load(context, signal) : {},
+    view: (data, context) => isAdministrator(context.me) ? page.view(data, context) : [
+        title(page.title(context.route)),
+        h('p', null, 'This page requires the administrator role; ' + context.me.name + ' has the role ' + context.me.role + '.'),
+    ],
+});
+
+/**
+ * A button that opens a dialog.
+ *
+ * @param dialog the options for showDialog; `next()` may return the URL to open after the action
+ * @param label the accessible name, if the text alone is ambiguous
+ */
+export const dialogButton = (text, dialog, context, label) => h('button', {
+    type: 'button', class: dialog.danger ? 'danger' : null, 'aria-label': label,
+    onclick: () => showDialog({...dialog, done: message => context.done(message, dialog.next?.())}),
+}, text);
+
+export const actionGroup = (...buttons) => h('div', {class: 'actions', role: 'group', 'aria-label': 'Actions'}, ...buttons);
+
+/** Creates a user or virtual host. The API's PUT would silently change an existing one. */
+export async function create(collection, noun, name, body) {
+    if (name === '.' || name === '..') {
+        throw new InputError('A URL cannot address the name ' + name + '; choose another.');
+    }
+    if ((await api.get(api.path(collection))).some(each => each.name === name)) {
+        throw new InputError('The ' + noun + ' ' + name + ' already exists.');
+    }
+    await api.put(api.path(collection, name), body);
+}
+
+/** @param collection user-limits or vhost-limits */
+export const limitDialog = (collection, name, keys) => ({
+    heading: 'Set a limit of ' + name, button: 'Save',
+    fields: [
+        {name: 'limit', label: 'Limit', options: keys.map(key => [key, key])},
+        {name: 'value', label: 'Value', type: 'number', min: '0', hint: 'Sizes are in bytes. Leave empty to remove the limit.'},
+    ],
+    action: async ({limit, value}) => {
+        const path = api.path(collection, name, limit);
+        await (value === '' ? api.remove(path) : api.put(path, {value: Number(value)}));
+        return (value === '' ? 'Removed ' : 'Set ') + limit + ' of ' + name + '.';
+    },
+});

@@ -1,0 +1,69 @@
+// The "Why blocked" page: what blocks producers now, and the blocking episodes of the past.
+
+import {h} from '../dom.js';
+import * as api from '../api.js';
+import * as f from '../format.js';
+import {chip, filters, isFull, panel, title} from '../components.js';
+import {linksPanel} from './links.js';
+import {blockedPanel} from './why.js';
+
+const PERIODS = {'1h': 'last hour', '8h': 'last 8 hours', '24h': 'last 24 hours', '7d': 'last 7 days'};
+/** The broker lists at most this many producers of a virtual host. */
+const MAX_PRODUCERS = 10;
+
+const period = params => Object.hasOwn(PERIODS, params.get('since')) ? params.get('since') : '24h';
+
+export const episodes = {
+    title: () => 'Why blocked',
+
+    async load({params}, signal) {
+        const subject = params.get('name');
+        const [now, past] = await Promise.all([
+            api.get('/api/why' + api.query({subject}), signal),
+            api.get('/api/why/history' + api.query({subject, since: period(params)}), signal),
+        ]);
+        const limited = each => each.waiting.length > 0 || isFull(each);
+        return {now: {...now, addresses: now.addresses.filter(limited)}, past};
+    },
+
+    view: ({now, past}, {params, setParams}) => [
+        title('Why blocked'),
+        filters(params, setParams, null, 'Address, link or connection',
+            h('label', null, h('span', null, 'Period'),
+                h('select', {name: 'since', value: period(params), onchange: event => setParams({since: event.target.value})},
+                    Object.entries(PERIODS).map(([value, text]) => h('option', {value, key: value}, text))))),
+        blockedPanel(now) ?? panel('Blocked producers', h('p', null, chip('good', 'No producer is blocked now'))),
+        linksPanel(now),
+        panel('Blocking episodes',
+            gaps(past).map(text => h('p', {class: 'muted'}, text)),
+            past.episodes.length === 0 ? h('p', null, 'No episodes in this period.') : past.episodes.map(episode)),
+    ],
+};
+
+const gaps = past => [
+    past.recorded_since > past.from && 'The broker started or became the leader at ' + f.dateTime(past.recorded_since)
+        + '; earlier episodes are only in the log.',
+    past.evicted_until && 'The history reached its memory limit; some episodes up to ' + f.dateTime(past.evicted_until) + ' were evicted.',
+    past.left_out > 0 && 'Omitted ' + f.plural(past.left_out, 'shorter episode') + '; name an address or shorten the period.',
+    past.cluster && 'Only this node’s cluster episodes are available: ' + past.cluster + '.',
+].filter(Boolean);
+
+const subject = ({kind, name, queue, peer}) =>
+    [kind === 'alarm' ? name + ' alarm' : kind + ' ' + name, queue && 'for ' + queue, peer].filter(Boolean).join(' ');
+
+const time = ms => h('time', {datetime: new Date(ms).toISOString()}, f.dateTime(ms));
+
+function episode(each) {
+    const ongoing = each.end === null;
+    const list = items => items.length > 0 && h('ul', null, items.map(text => h('li', null, text)));
+    return h('article', {class: 'reason' + (ongoing ? '' : ' past'), key: [each.start, each.vhost, subject(each)].join('\0')},
+        h('h3', null, chip(ongoing ? 'bad' : 'neutral', ongoing ? 'ongoing' : 'ended'), ' ', subject(each),
+            !['', '/'].includes(each.vhost) && each.kind !== 'virtual host' && h('span', {class: 'muted'}, ' in ' + each.vhost)),
+        h('p', null, 'Blocked for ' + f.duration(each.blocked_ms), ongoing ? ' since ' : ' from ', time(each.start),
+            !ongoing && [' to ', time(each.end)], '.',
+            each.blocks > 1 && [' ' + f.plural(each.blocks, 'block') + '; the longest lasted ' + f.duration(each.longest_ms) + ' from ',
+                time(each.longest_start), '.']),
+        h('div', null, h('b', null, 'Reason: '), each.reason, list(each.causes)),
+        each.producers.length > 0 && h('div', null,
+            h('b', null, each.producers.length < MAX_PRODUCERS ? 'Producers:' : 'First producers:'), list(each.producers)));
+}

@@ -1,0 +1,153 @@
+// Users: the list, and each user's details and actions.
+
+import {h} from '../dom.js';
+import * as api from '../api.js';
+import * as f from '../format.js';
+import {argumentsOf, detailList, filters, InputError, link, localPage, pager, panel, table, title} from '../components.js';
+import {actionGroup, create, dialogButton, forAdministrators, limitDialog} from './administration.js';
+import {loadPermissions, permissionPanel} from './permissions.js';
+
+/** The tags that grant each role, including RabbitMQ's. The highest role comes first. */
+const ROLE_TAGS = {administrator: ['administrator'], operator: ['operator', 'management', 'policymaker'], monitor: ['monitor', 'monitoring']};
+const LIMITS = ['max-connections', 'max-channels', 'max-queues', 'max-message-size', 'max-suspended-links'];
+
+const roleOfTag = tag => Object.keys(ROLE_TAGS).find(role => ROLE_TAGS[role].includes(tag.toLowerCase()));
+const roleOf = user => Object.keys(ROLE_TAGS).find(role => user.tags.some(tag => roleOfTag(tag) === role)) ?? '';
+const otherTags = user => user.tags.filter(tag => !roleOfTag(tag));
+const origin = user => user.changeable ? 'users file' : 'configuration';
+
+export const users = forAdministrators({
+    title: () => 'Users',
+
+    load: (context, signal) => loadPermissions(signal),
+
+    view(data, context) {
+        const {params, setParams} = context;
+        const list = localPage(data.users, params, (each, part) => each.name.toLowerCase().includes(part));
+        const hostsOf = name => data.grants.filter(each => each.user === name).map(each => each.vhost);
+        return [
+            title('Users', actionGroup(dialogButton('Add user…', addDialog(data.users), context))),
+            filters(params, setParams, null, 'Name'),
+            panel('All users', table({
+                caption: 'Users', rows: list.items, key: each => each.name, empty: 'No matching users.',
+                columns: [
+                    {name: 'Name', cell: each => h('a', {href: link('users', each.name)}, each.name)},
+                    {name: 'Role', cell: each => roleOf(each) || h('span', {class: 'muted'}, 'none')},
+                    {name: 'Virtual hosts', cell: each => h('span', {class: 'text'},
+                        f.truncate(hostsOf(each.name).join(', '), 120) || h('span', {class: 'muted'}, 'no access'))},
+                    {name: 'Defined in', wide: true, cell: origin},
+                ],
+            }), pager(list, setParams, 'users')),
+        ];
+    },
+});
+
+export const user = forAdministrators({
+    title: ({rest}) => 'User ' + rest[0],
+
+    async load({route}, signal) {
+        const [info, all] = await Promise.all([api.get(api.path('users', route.rest[0]), signal), loadPermissions(signal)]);
+        return {info, all};
+    },
+
+    view({info, all}, context) {
+        const self = info.name === context.me.name;
+        return [
+            title(['User ', h('span', {class: 'name'}, info.name)]),
+            info.changeable ? actionGroup(
+                dialogButton('Edit…', editDialog(info, self), context),
+                dialogButton('Change password…', passwordDialog(info, self), context),
+                dialogButton('Set limit…', limitDialog('user-limits', info.name, LIMITS), context),
+                dialogButton('Delete…', deleteDialog(info, self), context))
+                : h('p', {class: 'muted'}, 'This user is built in or defined in the configuration file, and cannot be changed here.'),
+            panel('Details', detailList([
+                ['Role', roleOf(info) || 'none'],
+                otherTags(info).length > 0 && ['Tags', otherTags(info).join(', ')],
+                ['Password', info.has_password ? 'set' : 'none; the user needs a client certificate'],
+                ['May connect from', info.loopback_only ? 'loopback only' : 'any address'],
+                ['May run links', info.link ? 'yes' : 'no'],
+                ['Limits', argumentsOf(info.limits)],
+                ['Defined in', origin(info)],
+            ])),
+            permissionPanel(all, {user: info.name}, context),
+        ];
+    },
+});
+
+const settingFields = info => [
+    {name: 'role', label: 'Role', value: roleOf(info), options: [
+        ['', 'none: messaging only'], ['monitor', 'monitor: read the console and metrics'],
+        ['operator', 'operator: also manage queues and connections'], ['administrator', 'administrator: also manage users and settings'],
+    ]},
+    {name: 'loopback', label: 'May connect from', value: String(info.loopback_only), options: [['false', 'any address'], ['true', 'loopback only']]},
+    {name: 'links', label: 'May run links', value: String(info.link), options: [['false', 'no'], ['true', 'yes']],
+        hint: 'Whether another broker’s bridge or federation may log in as this user.'},
+];
+
+/** Keeps the tags unless the role changes, because provisioning tools compare them. */
+const settings = (info, {role, loopback, links}) => ({
+    tags: role === roleOf(info) ? info.tags : [role, ...otherTags(info)].filter(Boolean),
+    loopback_only: loopback === 'true',
+    link: links === 'true',
+});
+
+const passwordFields = required => [
+    {name: 'password', label: 'Password', type: 'password', required, hint: !required && 'Leave empty to allow only client certificates.'},
+    {name: 'repeated', label: 'Repeat the password', type: 'password', required},
+];
+
+function checkedPassword({password, repeated}) {
+    if (password !== repeated) {
+        throw new InputError('The passwords do not match.');
+    }
+    return password;
+}
+
+function addDialog(existing) {
+    const first = existing.length === 1 && existing[0].name === 'guest' && !existing[0].changeable && existing[0].loopback_only;
+    const blank = {tags: first ? ['administrator'] : [], loopback_only: false, link: false};
+    let added;
+    return {
+        heading: 'Add a user', button: 'Add user', next: () => link('users', added),
+        text: (first ? 'The first user replaces the built-in user guest. Make it an administrator, and then log in with it. ' : '')
+            + 'A new user has no access to any virtual host until you grant it.',
+        fields: [{name: 'name', label: 'Name', required: true}, ...passwordFields(first), ...settingFields(blank)],
+        action: async values => {
+            await create('users', 'user', values.name, {password: checkedPassword(values), ...settings(blank, values)});
+            added = values.name;
+            return 'Added user ' + added + '.';
+        },
+    };
+}
+
+const editDialog = (info, self) => ({
+    heading: 'Edit ' + info.name, button: 'Save', fields: settingFields(info),
+    text: self && 'You are logged in as this user. Only another administrator can restore a role that you remove.',
+    action: async values => {
+        await api.put(api.path('users', info.name), settings(info, values));
+        if (self && values.role !== roleOf(info)) {
+            location.reload(); // the menu and the pages depend on the role
+        }
+        return 'Changed user ' + info.name + '.';
+    },
+});
+
+const passwordDialog = (info, self) => ({
+    heading: 'Change the password of ' + info.name, button: 'Change password', fields: passwordFields(self),
+    action: async values => {
+        const password = checkedPassword(values);
+        const change = () => api.put(api.path('users', info.name), {password});
+        await (self ? api.replaceLogin(info.name, password, change) : change());
+        return 'Changed the password of ' + info.name + '.';
+    },
+});
+
+const deleteDialog = (info, self) => ({
+    heading: 'Delete ' + info.name, danger: true, button: 'Delete user', next: () => link('users'),
+    text: 'Deletes the user with all permissions and closes the user’s connections.'
+        + (self ? ' You are logged in as this user and will be logged out.' : '') + ' This cannot be undone.',
+    action: async () => {
+        await api.remove(api.path('users', info.name));
+        return 'Deleted user ' + info.name + '.';
+    },
+});
