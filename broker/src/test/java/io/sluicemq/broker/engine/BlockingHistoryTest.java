@@ -150,7 +150,8 @@ class BlockingHistoryTest {
 
         BlockingEpisode episode = episodes(at.broker).getFirst();
         assertThat(episode.reason()).contains("slow since", "(policy flow)");
-        assertThat(texts(episode.causes()).getLast()).endsWith("5 unacknowledged; exceeds the slow-consumer thresholds");
+        assertThat(texts(episode.causes()).getLast())
+                .endsWith("5 unacknowledged; exceeds the slow-consumer thresholds");
     }
 
     @Test

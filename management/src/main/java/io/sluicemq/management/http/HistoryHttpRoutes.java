@@ -36,8 +36,9 @@ final class HistoryHttpRoutes {
                 HttpRoute.get("/api/history/{vhost}/{name}", AdminRole.MONITOR, "The last hour of a queue",
                         call -> traffic(call.await(broker.trafficHistory(call.virtualHost(), call.path("name"))),
                                 false)),
-                HttpRoute.get("/api/why/history", AdminRole.MONITOR, "Blocking episodes with their causes, newest first",
-                        this::episodes)
+                HttpRoute
+                        .get("/api/why/history", AdminRole.MONITOR, "Blocking episodes with their causes, newest first",
+                                this::episodes)
                         .with("since", "string", "the period, such as `30m` or `8h` (default `24h`)")
                         .with("subject", "string", "an address or link name, or part of a blocked connection's name")
                         .with("count", "integer",

@@ -647,7 +647,8 @@ class ConsoleTest {
             assertThat(browser.eval(CHART_ROWS + ".length").asInt()).as(page).isGreaterThan(1);
             assertThat(browser.text()).contains("−60 min");
         }
-        assertThat(browser.eval(CHART_ROWS + "[1].cells[2].textContent").asString()).as("unacknowledged").isEqualTo("2");
+        assertThat(browser.eval(CHART_ROWS + "[1].cells[2].textContent").asString()).as("unacknowledged")
+                .isEqualTo("2");
 
         click("Blocking episodes");
         awaitText("queue orders: 14 ready, 2 unacknowledged, 1 consumer");
