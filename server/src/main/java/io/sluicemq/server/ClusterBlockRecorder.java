@@ -1,10 +1,10 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.admin.BlockingEpisode.Note;
-import io.sluicemq.api.admin.BlockingEpisode.Subject;
-import io.sluicemq.api.admin.BlockingEpisodeBuffer;
-import io.sluicemq.api.admin.BlockingHistory;
 import io.sluicemq.api.admin.ClusterAdmin;
+import io.sluicemq.api.blocking.BlockingEpisode.Note;
+import io.sluicemq.api.blocking.BlockingEpisode.Subject;
+import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
+import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.base.Loop;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

@@ -6,6 +6,7 @@ import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.TopologyOperations.QueueStatus;
 import io.sluicemq.api.XaId;
 import io.sluicemq.api.XaResult;
+import io.sluicemq.api.blocking.BlockingHistory;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;

@@ -1,6 +1,7 @@
 package io.sluicemq.api.admin;
 
 import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.api.users.UserDirectory;
 import java.util.List;

@@ -4,7 +4,7 @@ import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.TopologyOperations;
-import io.sluicemq.api.admin.BlockingEpisodeBuffer;
+import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
 import io.sluicemq.base.Loop;
 import java.util.List;
 import java.util.function.BiPredicate;

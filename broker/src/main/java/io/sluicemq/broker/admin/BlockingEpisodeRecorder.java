@@ -1,10 +1,10 @@
 package io.sluicemq.broker.admin;
 
-import io.sluicemq.api.admin.BlockingEpisode.Note;
-import io.sluicemq.api.admin.BlockingEpisode.Subject;
-import io.sluicemq.api.admin.BlockingEpisodeBuffer;
-import io.sluicemq.api.admin.BlockingEpisodeBuffer.CauseSampler;
 import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.blocking.BlockingEpisode.Note;
+import io.sluicemq.api.blocking.BlockingEpisode.Subject;
+import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
+import io.sluicemq.api.blocking.BlockingEpisodeBuffer.CauseSampler;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.alarm.ResourceAlarmMonitor;

@@ -2,8 +2,8 @@ package io.sluicemq.broker.metrics;
 
 import io.sluicemq.api.ConfirmMetrics;
 import io.sluicemq.api.RemovalReason;
-import io.sluicemq.api.admin.BlockingEpisodeBuffer;
 import io.sluicemq.api.admin.MessageRates;
+import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;

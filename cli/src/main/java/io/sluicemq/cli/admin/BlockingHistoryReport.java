@@ -1,6 +1,6 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.api.admin.BlockingEpisode;
+import io.sluicemq.api.blocking.BlockingEpisode;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
 import java.time.Instant;

@@ -1,14 +1,14 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.admin.BlockingEpisode;
-import io.sluicemq.api.admin.BlockingEpisode.Note;
-import io.sluicemq.api.admin.BlockingEpisode.Subject;
-import io.sluicemq.api.admin.BlockingHistory;
-import io.sluicemq.api.admin.BlockingHistory.Eviction;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.TrafficSample;
+import io.sluicemq.api.blocking.BlockingEpisode;
+import io.sluicemq.api.blocking.BlockingEpisode.Note;
+import io.sluicemq.api.blocking.BlockingEpisode.Subject;
+import io.sluicemq.api.blocking.BlockingHistory;
+import io.sluicemq.api.blocking.BlockingHistory.Eviction;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.OptionType;

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
-import io.sluicemq.api.admin.BlockingEpisode.Note;
-import io.sluicemq.api.admin.BlockingEpisode.Subject;
-import io.sluicemq.api.admin.BlockingEpisodeBuffer;
+import io.sluicemq.api.blocking.BlockingEpisode.Note;
+import io.sluicemq.api.blocking.BlockingEpisode.Subject;
+import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.base.LoopOwned;
 import java.util.List;

@@ -3,7 +3,7 @@ package io.sluicemq.protocol.amqp10.bridge;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.UserPrincipal;
-import io.sluicemq.api.admin.BlockingEpisode.Subject;
+import io.sluicemq.api.blocking.BlockingEpisode.Subject;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.link.LinkPolicy;

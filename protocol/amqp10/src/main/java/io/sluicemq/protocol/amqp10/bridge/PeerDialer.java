@@ -4,7 +4,7 @@ import io.sluicemq.api.ProtocolEngine;
 import io.sluicemq.api.TransportConnection;
 import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
-import io.sluicemq.api.admin.BlockingEpisode.Subject;
+import io.sluicemq.api.blocking.BlockingEpisode.Subject;
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.link.LinkStatus;

@@ -1,4 +1,4 @@
-package io.sluicemq.api.admin;
+package io.sluicemq.api.blocking;
 
 import java.util.List;
 

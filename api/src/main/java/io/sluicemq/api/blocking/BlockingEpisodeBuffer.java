@@ -1,8 +1,8 @@
-package io.sluicemq.api.admin;
+package io.sluicemq.api.blocking;
 
-import io.sluicemq.api.admin.BlockingEpisode.Note;
-import io.sluicemq.api.admin.BlockingEpisode.Subject;
-import io.sluicemq.api.admin.BlockingHistory.Eviction;
+import io.sluicemq.api.blocking.BlockingEpisode.Note;
+import io.sluicemq.api.blocking.BlockingEpisode.Subject;
+import io.sluicemq.api.blocking.BlockingHistory.Eviction;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
