@@ -357,10 +357,6 @@ public enum LogEvent {
     IN_DOUBT_RELEASED(8005, Level.WARN,
             "In-doubt messages were requeued by an operator, by `in-doubt-timeout` or because their entry was removed.",
             "Expect duplicates: the other broker may have stored these messages."),
-    LINK_ABANDONED(8006, Level.WARN,
-            "Another broker's bridge or federation has not connected for 7 days, so its topic queue no longer collects"
-                    + " messages. The queue is deleted if it is empty.",
-            "Delete the queue if the entry was removed. Otherwise reconnect the other broker."),
 
     // ---- 9: internal errors
 

@@ -46,7 +46,7 @@ public final class LinkSimulation {
         }
     }
 
-    LinkSimulation(long seed) {
+    private LinkSimulation(long seed) {
         random = new SplittableRandom(seed);
         layout = LinkLayout.of(seed, random);
         ledger = new TransferLedger(layout);
@@ -92,7 +92,7 @@ public final class LinkSimulation {
         operations.add(operation);
     }
 
-    void start() {
+    private void start() {
         for (int i = 0; i < layout.brokers(); i++) {
             nodes.add(new SimulatedNode(this, i));
         }
@@ -201,7 +201,7 @@ public final class LinkSimulation {
         nodes.forEach(node -> node.client.run(action));
     }
 
-    void runUntilQuiet() {
+    private void runUntilQuiet() {
         onActivity();
         for (int round = 0; elapsedNanos - activeNanos < QUIET_NANOS; round++) {
             InvariantViolationError.unless(round < MAX_SETTLING_ROUNDS, "loop: the links never become idle");
@@ -218,7 +218,7 @@ public final class LinkSimulation {
         return worked;
     }
 
-    void passTime(long nanos) {
+    private void passTime(long nanos) {
         elapsedNanos += nanos;
         nodes.forEach(node -> node.passTime(nanos));
     }

@@ -1,7 +1,6 @@
 package io.sluicemq.simulation.link;
 
 import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.base.Loop;
@@ -143,11 +142,7 @@ final class SimulatedNode {
     }
 
     void reloadLinks() {
-        applyLinks(simulation.layout.entries(index, random));
-    }
-
-    void applyLinks(List<LinkConfig> entries) {
-        simulation.expectSuccess(links.apply(entries));
+        simulation.expectSuccess(links.apply(simulation.layout.entries(index, random)));
     }
 
     void setLimits(AddressSettings settings) {

@@ -33,19 +33,13 @@ import org.apache.qpid.protonj2.types.transport.Open;
  */
 public final class BrokerLinkEngine implements LinkAdmin {
 
-    private record PeerKey(String virtualHost, String user, String entry) {
-
-        AbandonedEntryTimer.PeerEntry withoutUser() {
-            return new AbandonedEntryTimer.PeerEntry(virtualHost, entry);
-        }
-    }
+    private record PeerKey(String virtualHost, String user, String entry) {}
 
     private final LinkEnvironment environment;
     private final Loop home;
     private final Amqp10Protocol protocol;
     private final StoredMessageCodec codec;
     private final InDoubtReleaser inDoubt;
-    private final AbandonedEntryTimer abandoned;
     private final LinkReports reports;
     private final LoginRetryLimiter loginRetries = new LoginRetryLimiter();
     private final Map<String, PeerDialer> configured = new LinkedHashMap<>();
@@ -64,8 +58,6 @@ public final class BrokerLinkEngine implements LinkAdmin {
                 environment.broker(), environment.authenticator(), environment.options(), this::accept);
         this.codec = new StoredMessageCodec(environment.formats());
         this.inDoubt = new InDoubtReleaser(environment.broker());
-        this.abandoned = new AbandonedEntryTimer(
-                environment.broker(), () -> accepted.keySet().stream().map(PeerKey::withoutUser));
         this.reports = new LinkReports(this, environment.admin());
     }
 
@@ -223,9 +215,7 @@ public final class BrokerLinkEngine implements LinkAdmin {
         @Override
         public void onClosed(LinkedPeer peer, String reason, boolean refused) {
             home.execute(() -> {
-                if (accepted.remove(key, peer)) {
-                    abandoned.onDisconnected(key.withoutUser());
-                }
+                accepted.remove(key, peer);
                 LinkedPeer successor = accepted.get(key);
                 if (successor != null) {
                     successor.loop().execute(successor::resolveInDoubt);
