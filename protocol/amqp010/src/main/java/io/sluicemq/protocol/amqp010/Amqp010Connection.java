@@ -10,7 +10,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
 import io.sluicemq.protocol.amqp010.codec.SegmentAssembler;
 import io.sluicemq.protocol.amqp010.codec.SegmentFrames;
-import io.sluicemq.protocol.amqp010.codec.Struct;
+import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.StructBuilder;
 import io.sluicemq.protocol.amqp010.codec.StructType;
 import io.sluicemq.protocol.common.ClientError;
@@ -105,7 +105,7 @@ final class Amqp010Connection extends ProtocolConnection {
     }
 
     private void onControl(int channel, byte[] segment) {
-        Struct control = Struct.ofSegment(StructType.Kind.CONTROL, segment);
+        EncodedStruct control = EncodedStruct.ofSegment(StructType.Kind.CONTROL, segment);
         if (control == null) {
             throw new MalformedInputException("unknown control " + HexFormat.of().formatHex(segment, 0, 2));
         }
@@ -123,7 +123,7 @@ final class Amqp010Connection extends ProtocolConnection {
         }
     }
 
-    private void onClose(Struct control) {
+    private void onClose(EncodedStruct control) {
         if (control.number("reply-code") != NORMAL) {
             log().log(
                     LogEvent.CLIENT_CLOSED_WITH_ERROR,
@@ -139,7 +139,7 @@ final class Amqp010Connection extends ProtocolConnection {
         }
     }
 
-    private void onSessionControl(int channel, Struct control) {
+    private void onSessionControl(int channel, EncodedStruct control) {
         Amqp010Session session = sessions.get(channel);
         if (control.type() == StructType.SESSION_ATTACH) {
             if (session != null && session.isOpen()) {

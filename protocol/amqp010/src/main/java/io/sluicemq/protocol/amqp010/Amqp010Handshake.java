@@ -8,7 +8,7 @@ import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
 import io.sluicemq.protocol.amqp010.codec.SegmentFrames;
-import io.sluicemq.protocol.amqp010.codec.Struct;
+import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.StructType;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.ProtocolContext;
@@ -82,7 +82,7 @@ final class Amqp010Handshake implements LoginSequence.Listener {
                 .set("locales", List.of("en_US")));
     }
 
-    void process(Struct control) {
+    void process(EncodedStruct control) {
         if (control.type() != expected) {
             throw new MalformedInputException("unexpected " + control.type());
         }
@@ -95,7 +95,7 @@ final class Amqp010Handshake implements LoginSequence.Listener {
         }
     }
 
-    private void onStartOk(Struct control) {
+    private void onStartOk(EncodedStruct control) {
         Map<String, @Nullable Object> properties = connection
                 .report()
                 .setClientProperties(control.map("client-properties").decodeAsFields());
@@ -127,7 +127,7 @@ final class Amqp010Handshake implements LoginSequence.Listener {
         connection.closeForced(ClientError.of(error).description());
     }
 
-    private void onTuneOk(Struct control) {
+    private void onTuneOk(EncodedStruct control) {
         int requested = lower(control.number("max-frame-size"), frameMax);
         if (requested < SegmentFrames.MIN_FRAME_MAX) {
             throw new MalformedInputException("max-frame-size " + requested + " is below the minimum of 4096");

@@ -12,7 +12,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
 import io.sluicemq.protocol.amqp010.codec.SegmentAssembler;
 import io.sluicemq.protocol.amqp010.codec.SegmentFrames;
-import io.sluicemq.protocol.amqp010.codec.Struct;
+import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.StructBuilder;
 import io.sluicemq.protocol.amqp010.codec.StructType;
 import io.sluicemq.protocol.amqp010.message.TransferContent;
@@ -123,7 +123,7 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
         }
     }
 
-    void onControl(Struct control) {
+    void onControl(EncodedStruct control) {
         StructType type = control.type();
         if (type == StructType.SESSION_DETACHED) {
             connection.unmap(channel, this);
@@ -133,7 +133,7 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
         }
     }
 
-    private void processControl(Struct control) {
+    private void processControl(EncodedStruct control) {
         switch (control.type()) {
             case SESSION_COMPLETED -> {
                 outgoing.onCompleted(control.ranges("commands", nextOutgoingId));
@@ -158,7 +158,7 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
         }
     }
 
-    private void onFlush(Struct control) {
+    private void onFlush(EncodedStruct control) {
         if (control.has("expected")) {
             long next = completions.nextId();
             long[] expected = hasCommandPoint ? new long[] {next, next} : new long[0];
@@ -173,7 +173,7 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
     }
 
     /** After a failover, the first command point continues the numbering of the client's previous session. */
-    private void onCommandPoint(Struct control) {
+    private void onCommandPoint(EncodedStruct control) {
         long id = control.number("command-id");
         if (!hasCommandPoint) {
             hasCommandPoint = true;
@@ -225,7 +225,7 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
     }
 
     private void onCommand(long id, byte[] segment, boolean last) {
-        Struct fields = Struct.ofSegment(StructType.Kind.COMMAND, segment);
+        EncodedStruct fields = EncodedStruct.ofSegment(StructType.Kind.COMMAND, segment);
         if (!hasCommandPoint) {
             fail(NO_COMMAND, ExecutionError.ILLEGAL_STATE, "command before session.command-point");
         } else if (fields == null) {
@@ -293,7 +293,7 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
     }
 
     /** Handlers read all fields before they begin a request, because reading a field can throw. */
-    private void execute(long id, Struct command) {
+    private void execute(long id, EncodedStruct command) {
         switch (command.type()) {
             case MESSAGE_ACCEPT -> outgoing.accept(id, transfers(command));
             case MESSAGE_REJECT -> outgoing.settle(id, transfers(command), Outcome.REJECTED);
@@ -331,7 +331,7 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
         }
     }
 
-    private long[] transfers(Struct command) {
+    private long[] transfers(EncodedStruct command) {
         // Settling can trigger deliveries, which the same command must not settle.
         long[] bounds = command.ranges("transfers", nextOutgoingId);
         for (int last = 1; last < bounds.length; last += 2) {

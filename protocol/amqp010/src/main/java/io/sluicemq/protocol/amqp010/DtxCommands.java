@@ -8,7 +8,7 @@ import io.sluicemq.api.XaSession.EndMode;
 import io.sluicemq.api.XaSession.StartMode;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
-import io.sluicemq.protocol.amqp010.codec.Struct;
+import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.StructBuilder;
 import io.sluicemq.protocol.amqp010.codec.StructType;
 import java.nio.ByteBuffer;
@@ -41,7 +41,7 @@ final class DtxCommands {
         return xa == null ? null : xa.current();
     }
 
-    void execute(long id, Struct command) {
+    void execute(long id, EncodedStruct command) {
         switch (command.type()) {
             case DTX_SELECT -> {
                 selected = true;
@@ -84,12 +84,12 @@ final class DtxCommands {
         }
     }
 
-    private static XaId xid(Struct command) {
+    private static XaId xid(EncodedStruct command) {
         byte[] bytes = command.binary("xid");
         if (bytes.length < Short.BYTES || ByteBuffer.wrap(bytes).getShort() != StructType.XID.code()) {
             throw new MalformedInputException(command.type() + " has no xid");
         }
-        Struct xid = new Struct(StructType.XID, bytes, Short.BYTES, bytes.length);
+        EncodedStruct xid = new EncodedStruct(StructType.XID, bytes, Short.BYTES, bytes.length);
         return XaId.of((int) xid.number("format"), xid.binary("global-id"), xid.binary("branch-id"));
     }
 

@@ -11,7 +11,7 @@ import io.sluicemq.api.XaId;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
 import io.sluicemq.protocol.amqp010.codec.SegmentFrames;
-import io.sluicemq.protocol.amqp010.codec.Struct;
+import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.StructType;
 import io.sluicemq.protocol.amqp010.message.Amqp010MessageFormat;
 import io.sluicemq.protocol.amqp010.message.TransferHeader;
@@ -65,7 +65,7 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
 
     // ---- arrival
 
-    void onCommand(long id, Struct fields, boolean last) {
+    void onCommand(long id, EncodedStruct fields, boolean last) {
         arriving = new SessionInput.Command(id, fields);
         if (last) {
             onHeader(EMPTY, true);
@@ -149,7 +149,7 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
         }
         TransferCompletion completion =
                 new TransferCompletion(transfer.id(), transfer.fields().number("accept-mode") == 0);
-        SessionTransaction<Subscription> transaction = outgoing.transaction();
+        SessionTransaction<Amqp010Subscription> transaction = outgoing.transaction();
         int queues;
         if (session.dtx().current() instanceof XaId xid) {
             onPublished(message);

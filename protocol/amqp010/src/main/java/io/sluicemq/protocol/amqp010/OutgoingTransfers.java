@@ -30,21 +30,21 @@ final class OutgoingTransfers {
     private static final int ENTRY_BYTES = 64;
     private static final int ENTRIES_PER_RESERVATION = 64;
 
-    private record Candidate(long id, DeliveryConstraint message, Subscription subscription) {}
+    private record Candidate(long id, DeliveryConstraint message, Amqp010Subscription subscription) {}
 
     private final Amqp010Session session;
     private final Amqp010Connection connection;
 
-    private UnackedDeliveries<Delivery, Subscription> unacked = new UnackedDeliveries<>();
+    private UnackedDeliveries<Delivery, Amqp010Subscription> unacked = new UnackedDeliveries<>();
     /** The size in bytes of each transfer that occupies a window. */
-    private UnackedDeliveries<Integer, Subscription> incomplete = new UnackedDeliveries<>();
+    private UnackedDeliveries<Integer, Amqp010Subscription> incomplete = new UnackedDeliveries<>();
 
-    private UnackedDeliveries<DeliveryConstraint, Subscription> browsed = new UnackedDeliveries<>();
+    private UnackedDeliveries<DeliveryConstraint, Amqp010Subscription> browsed = new UnackedDeliveries<>();
     private long reservedEntries;
     /** The subscription whose window has moved since its credit was last updated. */
-    private @Nullable Subscription moved;
+    private @Nullable Amqp010Subscription moved;
 
-    private @Nullable SessionTransaction<Subscription> transaction;
+    private @Nullable SessionTransaction<Amqp010Subscription> transaction;
     private boolean committing;
     private boolean released;
 
@@ -57,7 +57,7 @@ final class OutgoingTransfers {
         return unacked.size();
     }
 
-    void onSent(long id, Delivery delivery, Subscription subscription) {
+    void onSent(long id, Delivery delivery, Amqp010Subscription subscription) {
         if (!delivery.settled() && !subscription.requiresAccept()) {
             delivery.releaseMessage();
             subscription.acceptImplicitly(delivery);
@@ -70,7 +70,7 @@ final class OutgoingTransfers {
         }
     }
 
-    private void hold(UnackedDeliveries<Delivery, Subscription> in, long id, Delivery delivery, Subscription owner) {
+    private void hold(UnackedDeliveries<Delivery, Amqp010Subscription> in, long id, Delivery delivery, Amqp010Subscription owner) {
         delivery.releaseMessage();
         if (owner.requiresAccept()) {
             in.add(id, delivery, owner);
@@ -81,7 +81,7 @@ final class OutgoingTransfers {
 
     // ---- windows
 
-    void awaitCompletion(long id, int bytes, Subscription subscription) {
+    void awaitCompletion(long id, int bytes, Amqp010Subscription subscription) {
         incomplete.add(id, bytes, subscription);
         reserveMemory();
     }
@@ -118,7 +118,7 @@ final class OutgoingTransfers {
     }
 
     /** Acquired messages stay unacknowledged after their subscription is cancelled (spec, message.cancel). */
-    void onCancelled(Subscription subscription) {
+    void onCancelled(Amqp010Subscription subscription) {
         incomplete.removeByConsumer(subscription, (_, _, _) -> {});
         browsed.removeByConsumer(subscription, (_, _, _) -> {});
     }
@@ -126,7 +126,7 @@ final class OutgoingTransfers {
     // ---- settlement
 
     void accept(long id, long[] bounds) {
-        SessionTransaction<Subscription> current = transaction;
+        SessionTransaction<Amqp010Subscription> current = transaction;
         if (session.dtx().current() instanceof XaId xid) {
             List<Delivery> accepted = new ArrayList<>();
             remove(unacked, bounds, (_, delivery, _) -> accepted.add(delivery));
@@ -161,8 +161,8 @@ final class OutgoingTransfers {
     }
 
     private static <D> void remove(
-            UnackedDeliveries<D, Subscription> from, long[] bounds,
-            UnackedDeliveries.Visitor<D, Subscription> visitor) {
+            UnackedDeliveries<D, Amqp010Subscription> from, long[] bounds,
+            UnackedDeliveries.Visitor<D, Amqp010Subscription> visitor) {
         for (int i = 0; i < bounds.length; i += 2) {
             from.removeRange(bounds[i], bounds[i + 1], visitor);
         }
@@ -180,7 +180,7 @@ final class OutgoingTransfers {
     private final class Acquisition {
         private final long id;
         private final TreeMap<Long, Candidate> candidates = new TreeMap<>();
-        private final UnackedDeliveries<Delivery, Subscription> acquired = new UnackedDeliveries<>();
+        private final UnackedDeliveries<Delivery, Amqp010Subscription> acquired = new UnackedDeliveries<>();
         private final List<Long> bounds = new ArrayList<>();
 
         Acquisition(long id) {
@@ -194,7 +194,7 @@ final class OutgoingTransfers {
                 return;
             }
             Candidate candidate = first.getValue();
-            Subscription owner = candidate.subscription();
+            Amqp010Subscription owner = candidate.subscription();
             Callback<@Nullable Delivery> callback =
                     Callback.<@Nullable Delivery>of(delivery -> onResult(candidate, delivery), error -> {
                         session.fail(id, error);
@@ -212,7 +212,7 @@ final class OutgoingTransfers {
         }
 
         private void finish() {
-            UnackedDeliveries<Delivery, Subscription> held = new UnackedDeliveries<>();
+            UnackedDeliveries<Delivery, Amqp010Subscription> held = new UnackedDeliveries<>();
             acquired.removeUpTo(Long.MAX_VALUE, (transfer, delivery, owner) -> {
                 if (session.isOpen()) {
                     hold(held, transfer, delivery, owner);
@@ -231,7 +231,7 @@ final class OutgoingTransfers {
     // ---- transactions
 
     @Nullable
-    SessionTransaction<Subscription> transaction() {
+    SessionTransaction<Amqp010Subscription> transaction() {
         return transaction;
     }
 
@@ -245,7 +245,7 @@ final class OutgoingTransfers {
     }
 
     void commit(long id) {
-        SessionTransaction<Subscription> current = requireTransaction(id);
+        SessionTransaction<Amqp010Subscription> current = requireTransaction(id);
         if (current == null) {
             return;
         }
@@ -274,14 +274,14 @@ final class OutgoingTransfers {
 
     /** The messages that the transaction accepted stay acquired until the client releases them (spec, tx.rollback). */
     void rollback(long id) {
-        SessionTransaction<Subscription> current = requireTransaction(id);
+        SessionTransaction<Amqp010Subscription> current = requireTransaction(id);
         if (current != null) {
             unacked.restore(current.rollback());
             session.complete(id);
         }
     }
 
-    private @Nullable SessionTransaction<Subscription> requireTransaction(long id) {
+    private @Nullable SessionTransaction<Amqp010Subscription> requireTransaction(long id) {
         if (transaction == null) {
             session.fail(id, ExecutionError.ILLEGAL_STATE, "session is not transactional");
         }

@@ -3,7 +3,7 @@ package io.sluicemq.protocol.amqp010;
 import io.sluicemq.api.ConnectionDetails;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.amqp010.codec.Struct;
+import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -26,14 +26,14 @@ final class SubscriptionCommands {
 
     private final Amqp010Session session;
     private final OutgoingTransfers outgoing;
-    private final Map<String, Subscription> subscriptions = new LinkedHashMap<>();
+    private final Map<String, Amqp010Subscription> subscriptions = new LinkedHashMap<>();
 
     SubscriptionCommands(Amqp010Session session, OutgoingTransfers outgoing) {
         this.session = session;
         this.outgoing = outgoing;
     }
 
-    void subscribe(long id, Struct command) {
+    void subscribe(long id, EncodedStruct command) {
         ConsumerSpec spec;
         try {
             spec = toSpec(command);
@@ -41,7 +41,7 @@ final class SubscriptionCommands {
             session.fail(id, ExecutionError.INVALID_ARGUMENT, String.valueOf(e.getMessage()));
             return;
         }
-        Subscription subscription = new Subscription(session, outgoing, spec, !command.choice("accept-mode"));
+        Amqp010Subscription subscription = new Amqp010Subscription(session, outgoing, spec, !command.choice("accept-mode"));
         if (subscriptions.putIfAbsent(spec.tag(), subscription) == null) {
             subscription.subscribe(spec, session.request(id, _ -> session.complete(id)));
         } else {
@@ -49,7 +49,7 @@ final class SubscriptionCommands {
         }
     }
 
-    private ConsumerSpec toSpec(Struct command) {
+    private ConsumerSpec toSpec(EncodedStruct command) {
         Map<String, @Nullable Object> arguments = command.map("arguments").decodeAsFields();
         arguments.remove(AUTO_CLOSE);
         Object selector = arguments.getOrDefault(APACHE_SELECTOR, arguments.get(SELECTOR));
@@ -73,9 +73,9 @@ final class SubscriptionCommands {
     }
 
     /** Executes a command whose destination field names a subscription. */
-    void control(long id, Struct command) {
+    void control(long id, EncodedStruct command) {
         String destination = command.text("destination");
-        Subscription subscription = subscriptions.get(destination);
+        Amqp010Subscription subscription = subscriptions.get(destination);
         if (subscription == null) {
             session.fail(id, ExecutionError.NOT_FOUND, "no subscription '" + destination + "'");
             return;
@@ -121,7 +121,7 @@ final class SubscriptionCommands {
     }
 
     void cancelAll() {
-        for (Subscription subscription : subscriptions.values()) {
+        for (Amqp010Subscription subscription : subscriptions.values()) {
             session.commands().beginRequest();
             subscription.acceptLastInWindow();
             subscription.cancel(session.commands()::endRequest);

@@ -11,7 +11,7 @@ import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.TopologyOperations.QueueStatus;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
-import io.sluicemq.protocol.amqp010.codec.Struct;
+import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.StructBuilder;
 import io.sluicemq.protocol.amqp010.codec.StructType;
 import java.util.HashMap;
@@ -51,7 +51,7 @@ final class TopologyCommands {
     // ---- exchanges
 
     /** For an existing exchange, only the type and the alternate exchange must match (spec, exchange.declare). */
-    void declareExchange(long id, Struct command) {
+    void declareExchange(long id, EncodedStruct command) {
         String name = command.text("exchange");
         if (command.has("passive") || name.isEmpty()) {
             broker.findExchange(name, completing(id));
@@ -70,11 +70,11 @@ final class TopologyCommands {
         }
     }
 
-    void deleteExchange(long id, Struct command) {
+    void deleteExchange(long id, EncodedStruct command) {
         broker.deleteExchange(command.text("exchange"), command.has("if-unused"), completing(id));
     }
 
-    void queryExchange(long id, Struct command) {
+    void queryExchange(long id, EncodedStruct command) {
         StructBuilder result = StructType.EXCHANGE_QUERY_RESULT.builder();
         Consumer<ExchangeSpec> found = spec -> session.respond(
                 id, result.set("type", spec.type()).set("durable", spec.durable()).set("arguments", spec.arguments()));
@@ -89,7 +89,7 @@ final class TopologyCommands {
 
     // ---- bindings
 
-    void bind(long id, Struct command) {
+    void bind(long id, EncodedStruct command) {
         BindingSpec binding = binding(command, command.map("arguments").decodeAsFields());
         if (binding.source().isEmpty() && binding.routingKey().equals(binding.destination())) {
             broker.findQueue(binding.destination(), completing(id)); // every queue has this binding
@@ -99,7 +99,7 @@ final class TopologyCommands {
     }
 
     /** The command has no arguments, so it removes all bindings with the key. */
-    void unbind(long id, Struct command) {
+    void unbind(long id, EncodedStruct command) {
         BindingSpec like = binding(command, Map.of());
         broker.findBindings(like, session.request(id, found -> {
             // Without a match, the broker still checks that the queue and the exchange exist.
@@ -115,12 +115,12 @@ final class TopologyCommands {
         }));
     }
 
-    private static BindingSpec binding(Struct command, Map<String, @Nullable Object> arguments) {
+    private static BindingSpec binding(EncodedStruct command, Map<String, @Nullable Object> arguments) {
         return new BindingSpec(
                 command.text("exchange"), command.text("queue"), false, command.text("binding-key"), arguments);
     }
 
-    void queryBinding(long id, Struct command) {
+    void queryBinding(long id, EncodedStruct command) {
         BindingSpec wanted = binding(command, command.map("arguments").decodeAsFields());
         String queue = wanted.destination().isEmpty() ? null : wanted.destination();
         String key = command.has("binding-key") ? wanted.routingKey() : null;
@@ -164,7 +164,7 @@ final class TopologyCommands {
     // ---- queues
 
     /** For an existing queue, the flags are ignored (spec, queue.declare) and only the given arguments must match. */
-    void declareQueue(long id, Struct command) {
+    void declareQueue(long id, EncodedStruct command) {
         String name = command.text("queue");
         if (name.isEmpty()) {
             throw new MalformedInputException("queue.declare requires a queue name");
@@ -187,7 +187,7 @@ final class TopologyCommands {
         }
     }
 
-    void deleteQueue(long id, Struct command) {
+    void deleteQueue(long id, EncodedStruct command) {
         String name = command.text("queue");
         broker.describeQueue(name, session.commands().request(
                 spec -> deleteQueue(id, command, spec.arguments().containsKey(DEAD_LETTER_EXCHANGE)),
@@ -195,7 +195,7 @@ final class TopologyCommands {
     }
 
     /** With {@code reroute}, a first attempt with if-empty checks the permission and conditions before messages move. */
-    private void deleteQueue(long id, Struct command, boolean reroute) {
+    private void deleteQueue(long id, EncodedStruct command, boolean reroute) {
         String name = command.text("queue");
         deleting = name;
         Runnable done = () -> {
@@ -220,12 +220,12 @@ final class TopologyCommands {
         return queue.equals(deleting);
     }
 
-    void purgeQueue(long id, Struct command) {
+    void purgeQueue(long id, EncodedStruct command) {
         broker.purgeQueue(command.text("queue"), completing(id));
     }
 
     /** The result is empty for a missing queue, and has no counts for another connection's exclusive queue. */
-    void queryQueue(long id, Struct command) {
+    void queryQueue(long id, EncodedStruct command) {
         String name = command.text("queue");
         StructBuilder result = StructType.QUEUE_QUERY_RESULT.builder();
         Consumer<BrokerError> unavailable = _ -> session.respond(id, result);
@@ -246,7 +246,7 @@ final class TopologyCommands {
     // ---- common
 
     /** Returns a declaration's arguments, with its alternate exchange under the broker's name for it. */
-    private static Map<String, @Nullable Object> arguments(Struct command, String alternateArgument) {
+    private static Map<String, @Nullable Object> arguments(EncodedStruct command, String alternateArgument) {
         Map<String, @Nullable Object> arguments = command.map("arguments").decodeAsFields();
         if (!command.text(ALTERNATE).isEmpty()) {
             arguments.put(alternateArgument, command.text(ALTERNATE));
@@ -254,7 +254,7 @@ final class TopologyCommands {
         return arguments;
     }
 
-    private boolean mayDeclare(long id, Struct command, String name, boolean exists) {
+    private boolean mayDeclare(long id, EncodedStruct command, String name, boolean exists) {
         String alternate = command.text(ALTERNATE);
         if (!exists && name.startsWith(RESERVED_PREFIX)) {
             session.fail(id, ExecutionError.NOT_ALLOWED, "name '" + name + "' has the reserved prefix 'amq.'");

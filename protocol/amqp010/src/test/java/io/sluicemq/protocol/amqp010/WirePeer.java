@@ -11,7 +11,7 @@ import io.sluicemq.api.ProtocolEngine;
 import io.sluicemq.api.SessionListener;
 import io.sluicemq.protocol.amqp010.codec.SegmentAssembler;
 import io.sluicemq.protocol.amqp010.codec.SegmentFrames;
-import io.sluicemq.protocol.amqp010.codec.Struct;
+import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.StructBuilder;
 import io.sluicemq.protocol.amqp010.codec.StructType;
 import io.sluicemq.protocol.amqp010.message.TransferHeader;
@@ -37,7 +37,7 @@ final class WirePeer {
     private final HeldStoreBroker broker;
     private final ProtocolEngine engine;
     private final SegmentFrames frames = new SegmentFrames(0, SegmentFrames.MIN_FRAME_MAX);
-    private final List<Struct> methods = new ArrayList<>();
+    private final List<EncodedStruct> methods = new ArrayList<>();
     private long nextId;
     private long nextIncomingId;
 
@@ -137,13 +137,13 @@ final class WirePeer {
         return result(StructType.QUEUE_QUERY_RESULT).number("message-count");
     }
 
-    Struct result(StructType type) {
+    EncodedStruct result(StructType type) {
         byte[] value = received(StructType.EXECUTION_RESULT).getLast().binary("value");
-        return new Struct(type, value, 2, value.length);
+        return new EncodedStruct(type, value, 2, value.length);
     }
 
     boolean isComplete(long id) {
-        for (Struct completed : received(StructType.SESSION_COMPLETED)) {
+        for (EncodedStruct completed : received(StructType.SESSION_COMPLETED)) {
             long[] bounds = completed.ranges("commands", nextId);
             for (int i = 0; i < bounds.length; i += 2) {
                 if (bounds[i] <= id && id <= bounds[i + 1]) {
@@ -164,7 +164,7 @@ final class WirePeer {
         return messages.stream().map(Received::body).toList();
     }
 
-    List<Struct> received(StructType type) {
+    List<EncodedStruct> received(StructType type) {
         read();
         return methods.stream().filter(method -> method.type() == type).toList();
     }
@@ -214,7 +214,7 @@ final class WirePeer {
                 boolean command = frame.type() == SegmentFrames.COMMAND;
                 nextIncomingId += command ? 1 : 0;
                 StructType.Kind kind = command ? StructType.Kind.COMMAND : StructType.Kind.CONTROL;
-                methods.add(Objects.requireNonNull(Struct.ofSegment(kind, segment)));
+                methods.add(Objects.requireNonNull(EncodedStruct.ofSegment(kind, segment)));
             }
         }
     }

@@ -123,7 +123,7 @@ final class CoreSendHandler implements BodyAssembler.Listener {
             defaultAddress = message.address() == null ? failedAddress : message.address();
         }
         CoreProducer producer = producer(message.address() == null ? defaultAddress : message.address());
-        new Send(producer, CoreSession.readCall(in)).start(message, checkSize(message.body().length));
+        new PendingSend(producer, CoreSession.readCall(in)).start(message, checkSize(message.body().length));
     }
 
     private @Nullable CoreError checkSize(long bytes) {
@@ -171,7 +171,7 @@ final class CoreSendHandler implements BodyAssembler.Listener {
                     ? first.header().withProperty(CoreHeader.LARGE_SIZE, uncompressedBytes)
                     : first.header();
             byte[] body = largeFailure == null ? largeBody.take() : first.body();
-            new Send(producer(first.address()), call)
+            new PendingSend(producer(first.address()), call)
                     .start(new IncomingCoreMessage(first.address(), header, body), largeFailure);
             endLargeMessage();
         } else {
@@ -246,14 +246,14 @@ final class CoreSendHandler implements BodyAssembler.Listener {
         checkComplete();
     }
 
-    private final class Send extends Completion {
+    private final class PendingSend extends Completion {
         private final CoreProducer producer;
         private final long call;
         private final long number = session.confirmations.hold();
 
         private @Nullable CoreError failure;
 
-        Send(CoreProducer producer, long call) {
+        PendingSend(CoreProducer producer, long call) {
             super(connection.loop());
             this.producer = producer;
             this.call = call;

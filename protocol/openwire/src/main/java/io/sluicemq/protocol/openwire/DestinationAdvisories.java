@@ -6,8 +6,8 @@ import io.sluicemq.api.Permission;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddConsumer;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Id;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Remove;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.RemoveResource;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
 import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
 import io.sluicemq.protocol.openwire.codec.OpenWireType;
@@ -36,7 +36,7 @@ final class DestinationAdvisories {
 
     private final OpenWireConnection connection;
     private final OpenWireDestinations destinations;
-    private final Map<Id, Subscriber> subscribers = new HashMap<>();
+    private final Map<SessionMemberId, AdvisorySubscriber> subscribers = new HashMap<>();
     private long sequence;
     private long backlogBytes;
 
@@ -50,7 +50,7 @@ final class DestinationAdvisories {
         return !parts.isEmpty() && List.of(QUEUES, TOPICS).containsAll(parts);
     }
 
-    boolean contains(Id id) {
+    boolean contains(SessionMemberId id) {
         return subscribers.containsKey(id);
     }
 
@@ -58,12 +58,12 @@ final class DestinationAdvisories {
         if (subscribers.size() >= MAX_SUBSCRIBERS) {
             steps.fail(OpenWireError.limit("limit of " + MAX_SUBSCRIBERS + " advisory consumers reached"));
         } else if (!contains(command.id())) {
-            subscribers.put(command.id(), new Subscriber(command, steps.add()));
+            subscribers.put(command.id(), new AdvisorySubscriber(command, steps.add()));
         }
     }
 
-    void remove(Remove remove) {
-        for (Id id : List.copyOf(subscribers.keySet())) {
+    void remove(RemoveResource remove) {
+        for (SessionMemberId id : List.copyOf(subscribers.keySet())) {
             boolean removed = remove.type() == OpenWireType.SESSION_ID
                     ? id.session() == remove.id().session()
                     : remove.type() == OpenWireType.CONSUMER_ID && id.equals(remove.id());
@@ -113,7 +113,7 @@ final class DestinationAdvisories {
                 && OpenWireHeader.isReadable(name);
     }
 
-    private final class Subscriber implements AddressOperations.DestinationListener {
+    private final class AdvisorySubscriber implements AddressOperations.DestinationListener {
         private final byte[] id;
         private final List<JmsDestination> topics;
         private final Runnable stop;
@@ -123,7 +123,7 @@ final class DestinationAdvisories {
 
         private @Nullable JmsDestination announced;
 
-        Subscriber(AddConsumer command, Runnable listed) {
+        AdvisorySubscriber(AddConsumer command, Runnable listed) {
             id = new OpenWireWriter().consumerId(connection.handshake().connectionId(), command.id()).toBytes();
             topics = DestinationSyntax.parts(command.destination());
             stop = connection.session().addresses().watchDestinations(DestinationAdvisories::isTemporary, this, listed);

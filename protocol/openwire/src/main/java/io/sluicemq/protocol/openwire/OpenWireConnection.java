@@ -9,8 +9,8 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Other;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Request;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.UndecodedCommand;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
 import io.sluicemq.protocol.openwire.codec.OpenWireType;
@@ -35,7 +35,7 @@ final class OpenWireConnection extends ProtocolConnection {
 
     private long nextDeliveryId = firstDeliveryId;
     private @Nullable OpenWireDispatcher dispatcher;
-    private @Nullable Request closeRequest;
+    private @Nullable CommandEnvelope closeRequest;
 
     OpenWireConnection(TransportConnection transport, ProtocolContext context, FailoverRegistry registry) {
         super(transport, context, LOG);
@@ -86,8 +86,8 @@ final class OpenWireConnection extends ProtocolConnection {
         return commands;
     }
 
-    void onRequest(Request request) {
-        int type = request.command() instanceof Other other ? other.type() : 0;
+    void onRequest(CommandEnvelope request) {
+        int type = request.command() instanceof UndecodedCommand other ? other.type() : 0;
         if (type == OpenWireType.KEEP_ALIVE_INFO) {
             if (request.responseRequired()) {
                 sendHeartbeat();
@@ -112,7 +112,7 @@ final class OpenWireConnection extends ProtocolConnection {
     }
 
     /** Completes a command. The error of a one-way command goes to the client's exception listener. */
-    void respond(Request request, @Nullable OpenWireError error) {
+    void respond(CommandEnvelope request, @Nullable OpenWireError error) {
         if (request.responseRequired()) {
             respond(request.id(), error);
         } else if (error != null) {
@@ -128,7 +128,7 @@ final class OpenWireConnection extends ProtocolConnection {
 
     /** Returns a completion that responds to the request without retaining it, or null for a one-way command. */
     @Nullable
-    Completion completionOf(Request request) {
+    Completion completionOf(CommandEnvelope request) {
         if (!request.responseRequired()) {
             return null;
         }
@@ -154,7 +154,7 @@ final class OpenWireConnection extends ProtocolConnection {
         }
     }
 
-    void onCloseCommand(Request request) {
+    void onCloseCommand(CommandEnvelope request) {
         if (closeRequest == null) {
             closeRequest = request;
             onPeerClose();

@@ -7,9 +7,9 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.consumer.UnackedDeliveries;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AckType;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Acknowledge;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AcknowledgeMessages;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddConsumer;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Id;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.MessageRef;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
@@ -33,25 +33,25 @@ final class OpenWireConsumer {
 
     private static final long NONE_DELIVERED = -1;
 
-    private static final class Sent {
+    private static final class SentDelivery {
         final Delivery delivery;
         final long fingerprint;
 
         /** Whether the client has passed the message to the application. */
         boolean consumed;
 
-        Sent(Delivery delivery, long fingerprint) {
+        SentDelivery(Delivery delivery, long fingerprint) {
             this.delivery = delivery;
             this.fingerprint = fingerprint;
         }
     }
 
     private final OpenWireConnection connection;
-    private final Id id;
+    private final SessionMemberId id;
     private final byte[] encodedId;
     private final boolean browser;
     private final Set<ConsumerSource> sources = new LinkedHashSet<>(2);
-    private final UnackedDeliveries<Sent, ConsumerSource> unacked = new UnackedDeliveries<>();
+    private final UnackedDeliveries<SentDelivery, ConsumerSource> unacked = new UnackedDeliveries<>();
     private Runnable onClose = () -> {};
     private int prefetch;
 
@@ -206,7 +206,7 @@ final class OpenWireConsumer {
         if (!delivery.settled()) {
             long fingerprint = connection.handshake().isFaultTolerant() ? header.fingerprint() : 0;
             delivery.releaseMessage();
-            unacked.add(deliveryId, new Sent(delivery, fingerprint), source);
+            unacked.add(deliveryId, new SentDelivery(delivery, fingerprint), source);
         }
         if (pulling) {
             endPull();
@@ -215,7 +215,7 @@ final class OpenWireConsumer {
 
     // ---- acknowledgements
 
-    void acknowledge(Acknowledge ack, @Nullable Completion completion) {
+    void acknowledge(AcknowledgeMessages ack, @Nullable Completion completion) {
         scheduleUpdate();
         if (browser) {
             sources.forEach(source -> source.onConsumed(Math.max(0, ack.count())));
@@ -251,7 +251,7 @@ final class OpenWireConsumer {
     }
 
     /** A range from before a failover can have a different order now, and so include other messages. */
-    private boolean isCurrent(Acknowledge ack) {
+    private boolean isCurrent(AcknowledgeMessages ack) {
         MessageRef oldest = ack.first() == null ? ack.last() : ack.first();
         return oldest != null && connection.hasIssued(oldest.deliveryId());
     }
@@ -278,7 +278,7 @@ final class OpenWireConsumer {
         return count[0];
     }
 
-    private static void markConsumed(Sent sent, ConsumerSource source) {
+    private static void markConsumed(SentDelivery sent, ConsumerSource source) {
         if (!sent.consumed) {
             sent.consumed = true;
             source.onConsumed(1);
@@ -296,7 +296,7 @@ final class OpenWireConsumer {
     }
 
     private void enlist(TransactionKey key, long from, long to) {
-        UnackedDeliveries<Sent, ConsumerSource> taken = new UnackedDeliveries<>();
+        UnackedDeliveries<SentDelivery, ConsumerSource> taken = new UnackedDeliveries<>();
         List<Delivery> deliveries = new ArrayList<>();
         unacked.removeRange(from, to, (deliveryId, sent, source) -> {
             markConsumed(sent, source);

@@ -5,21 +5,21 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.CommandQueue;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Acknowledge;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AcknowledgeMessages;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddConsumer;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddProducer;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddSession;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.ChangeDestination;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Id;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Other;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Pull;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Remove;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Request;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Send;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.UndecodedCommand;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.PullMessage;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.RemoveResource;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SendMessage;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SetPrefetch;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Transact;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.ControlTransaction;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Unsubscribe;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.RemoveSubscription;
 import io.sluicemq.protocol.openwire.codec.OpenWireType;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -32,11 +32,11 @@ import org.jspecify.annotations.Nullable;
  * Sends then pass through a second queue, {@link PublishBacklog}, so that an alarm does not stop the other commands.
  */
 @LoopOwned
-final class OpenWireDispatcher implements CommandQueue.Handler<Request> {
+final class OpenWireDispatcher implements CommandQueue.Handler<CommandEnvelope> {
     static final int COMMAND_OVERHEAD_BYTES = 256;
 
     private final OpenWireConnection connection;
-    private final CommandQueue<Request> commands;
+    private final CommandQueue<CommandEnvelope> commands;
     private final PublishBacklog backlog;
     private final OpenWireDestinations destinations;
     private final DestinationAdvisories advisories;
@@ -73,7 +73,7 @@ final class OpenWireDispatcher implements CommandQueue.Handler<Request> {
         return List.copyOf(sessions.values());
     }
 
-    void submit(Request request) {
+    void submit(CommandEnvelope request) {
         commands.submit(request);
     }
 
@@ -87,16 +87,16 @@ final class OpenWireDispatcher implements CommandQueue.Handler<Request> {
     }
 
     @Override
-    public void process(Request request) {
+    public void process(CommandEnvelope request) {
         switch (request.command()) {
-            case Send send -> send(request, send);
-            case Acknowledge ack -> acknowledge(request, ack);
-            case Transact command -> backlog.afterSends(command.key(), () -> transactions.process(request, command));
-            case Pull pull -> control(request, pull.consumer(), consumer -> consumer.pull(pull.timeoutMillis()));
+            case SendMessage send -> send(request, send);
+            case AcknowledgeMessages ack -> acknowledge(request, ack);
+            case ControlTransaction command -> backlog.afterSends(command.key(), () -> transactions.process(request, command));
+            case PullMessage pull -> control(request, pull.consumer(), consumer -> consumer.pull(pull.timeoutMillis()));
             case SetPrefetch change -> control(request, change.consumer(), each -> each.setPrefetch(change.prefetch()));
-            case Remove remove when remove.type() == OpenWireType.CONNECTION_ID ->
+            case RemoveResource remove when remove.type() == OpenWireType.CONNECTION_ID ->
                 close(request, remove.lastDeliveredId());
-            case Other other when other.type() == OpenWireType.SHUTDOWN_INFO ->
+            case UndecodedCommand other when other.type() == OpenWireType.SHUTDOWN_INFO ->
                 close(request, OpenWireConsumer.ALL_DELIVERED);
             default -> {
                 CommandSteps steps = await(error -> connection.respond(request, error));
@@ -117,13 +117,13 @@ final class OpenWireDispatcher implements CommandQueue.Handler<Request> {
             case AddProducer add -> inSession(add.id().session(), steps, session -> session.addProducer(add, steps));
             case AddConsumer add when DestinationAdvisories.serves(add.destination()) -> advisories.add(add, steps);
             case AddConsumer add -> inSession(add.id().session(), steps, session -> session.addConsumer(add, steps));
-            case Remove remove -> remove(remove, steps);
+            case RemoveResource remove -> remove(remove, steps);
             case ChangeDestination change when change.add() -> destinations.create(change.destination(), steps);
             case ChangeDestination change -> destinations.delete(change.destination(), steps);
-            case Unsubscribe unsubscribe -> destinations.unsubscribe(unsubscribe.name(), steps);
-            case Other other when other.type() == OpenWireType.BROKER_INFO ->
+            case RemoveSubscription unsubscribe -> destinations.unsubscribe(unsubscribe.name(), steps);
+            case UndecodedCommand other when other.type() == OpenWireType.BROKER_INFO ->
                 steps.fail(OpenWireError.unsupported("a network connector"));
-            case Other other -> steps.fail(OpenWireError.unsupported("command type " + other.type()));
+            case UndecodedCommand other -> steps.fail(OpenWireError.unsupported("command type " + other.type()));
             default -> steps.fail(OpenWireError.illegalState("the connection is already open"));
         }
     }
@@ -137,8 +137,8 @@ final class OpenWireDispatcher implements CommandQueue.Handler<Request> {
         }
     }
 
-    private void send(Request request, Send send) {
-        Id id = send.header().producer();
+    private void send(CommandEnvelope request, SendMessage send) {
+        SessionMemberId id = send.header().producer();
         OpenWireSession session = sessions.get(id.session());
         if (session != null && session.producer(id) instanceof OpenWireProducer producer) {
             producer.onSend(request, send);
@@ -148,20 +148,20 @@ final class OpenWireDispatcher implements CommandQueue.Handler<Request> {
         new OpenWireProducer(connection, id, 0).onSend(request, send);
     }
 
-    private @Nullable OpenWireConsumer consumer(Id id) {
+    private @Nullable OpenWireConsumer consumer(SessionMemberId id) {
         OpenWireSession session = sessions.get(id.session());
         return session == null ? null : session.consumer(id);
     }
 
     /** A command for an unknown consumer is not an error: it can cross the consumer's removal. */
-    private void control(Request request, Id id, Consumer<OpenWireConsumer> action) {
+    private void control(CommandEnvelope request, SessionMemberId id, Consumer<OpenWireConsumer> action) {
         if (consumer(id) instanceof OpenWireConsumer consumer) {
             action.accept(consumer);
         }
         connection.respond(request, null);
     }
 
-    private void acknowledge(Request request, Acknowledge ack) {
+    private void acknowledge(CommandEnvelope request, AcknowledgeMessages ack) {
         Completion completion = connection.completionOf(request);
         if (consumer(ack.consumer()) instanceof OpenWireConsumer consumer) {
             consumer.acknowledge(ack, completion);
@@ -173,7 +173,7 @@ final class OpenWireDispatcher implements CommandQueue.Handler<Request> {
         }
     }
 
-    private void remove(Remove remove, CommandSteps steps) {
+    private void remove(RemoveResource remove, CommandSteps steps) {
         advisories.remove(remove);
         OpenWireSession session = sessions.get(remove.id().session());
         if (session == null) {
@@ -190,7 +190,7 @@ final class OpenWireDispatcher implements CommandQueue.Handler<Request> {
         }
     }
 
-    private void close(Request request, long lastDeliveredId) {
+    private void close(CommandEnvelope request, long lastDeliveredId) {
         CommandSteps steps = await(_ -> connection.onCloseCommand(request));
         sessions().forEach(session -> session.closeConsumers(lastDeliveredId, steps));
         steps.finish();
@@ -222,12 +222,12 @@ final class OpenWireDispatcher implements CommandQueue.Handler<Request> {
     }
 
     @Override
-    public int sizeBytes(Request request) {
+    public int sizeBytes(CommandEnvelope request) {
         return request.sizeBytes() + COMMAND_OVERHEAD_BYTES;
     }
 
     @Override
-    public boolean isBlocked(Request request) {
+    public boolean isBlocked(CommandEnvelope request) {
         return false;
     }
 

@@ -12,9 +12,9 @@ import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.common.connection.LoginSequence;
 import io.sluicemq.protocol.common.connection.ReadPauseTracker;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Connect;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Negotiate;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Request;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.OpenConnection;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.NegotiateWireFormat;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
 import java.util.Map;
@@ -76,15 +76,15 @@ final class OpenWireHandshake {
         return granted != null && granted.allows(permission, name);
     }
 
-    void process(Request request) {
+    void process(CommandEnvelope request) {
         switch (request.command()) {
-            case Negotiate offer when !negotiated -> negotiate(offer);
-            case Connect connect when negotiated -> authenticate(request, connect);
+            case NegotiateWireFormat offer when !negotiated -> negotiate(offer);
+            case OpenConnection connect when negotiated -> authenticate(request, connect);
             default -> throw new OpenWireFormatException("unexpected command before login");
         }
     }
 
-    private void negotiate(Negotiate offer) {
+    private void negotiate(NegotiateWireFormat offer) {
         negotiated = true;
         Map<String, @Nullable Object> options = connection.report().setClientProperties(offer.options());
         long inactivityMillis = options.get("MaxInactivityDuration") instanceof Long millis
@@ -105,7 +105,7 @@ final class OpenWireHandshake {
         }
     }
 
-    private void authenticate(Request request, Connect connect) {
+    private void authenticate(CommandEnvelope request, OpenConnection connect) {
         connectionId = connect.connectionId();
         clientId = connect.clientId().isEmpty() ? connectionId : connect.clientId();
         if (Math.max(connectionId.length(), clientId.length()) > MAX_ID_CHARACTERS) {
@@ -126,7 +126,7 @@ final class OpenWireHandshake {
                 connect.user(), connect.password(), Callback.of(authenticated, error -> refuse(request, error)));
     }
 
-    private void open(Request request) {
+    private void open(CommandEnvelope request) {
         if (connection.isClosing()) {
             return;
         }
@@ -147,7 +147,7 @@ final class OpenWireHandshake {
     }
 
     /** The application may try another client ID on the same connection. */
-    private void refuse(Request request, BrokerError error) {
+    private void refuse(CommandEnvelope request, BrokerError error) {
         connection.respond(request, OpenWireError.of(error));
         if (!(error instanceof BrokerError.IdentityInUse)) {
             connection.awaitCloseResponse();

@@ -4,8 +4,8 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.ReadPauseTracker;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Request;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Send;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SendMessage;
 import io.sluicemq.protocol.openwire.codec.OpenWireDecoder;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
 import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
@@ -117,9 +117,9 @@ final class OpenWireInput implements BodyAssembler.Listener {
 
     private void submit(byte[] bytes, byte[] content) {
         OpenWireHeader header = new OpenWireHeader(bytes);
-        Send send = new Send(header, content, (long) contentBytes + header.propertiesBytes(), refusal);
+        SendMessage send = new SendMessage(header, content, (long) contentBytes + header.propertiesBytes(), refusal);
         connection.onRequest(
-                new Request(header.commandId(), header.responseRequired(), bytes.length + content.length, send));
+                new CommandEnvelope(header.commandId(), header.responseRequired(), bytes.length + content.length, send));
     }
 
     void release() {

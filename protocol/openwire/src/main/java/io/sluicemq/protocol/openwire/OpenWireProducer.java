@@ -11,9 +11,9 @@ import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.connection.ParkedPublishLimiter;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
 import io.sluicemq.protocol.common.connection.ReadPauseTracker;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Id;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Request;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Send;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SendMessage;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
@@ -43,7 +43,7 @@ final class OpenWireProducer extends ParkingProducer {
 
     private final OpenWireConnection connection;
     private final OpenWireDispatcher dispatcher;
-    private final Id id;
+    private final SessionMemberId id;
     private final String globalId;
     private final byte @Nullable [] windowId;
 
@@ -60,7 +60,7 @@ final class OpenWireProducer extends ParkingProducer {
     /** Rejects all sends until the parked ones are admitted. */
     private @Nullable OpenWireError overflow;
 
-    OpenWireProducer(OpenWireConnection connection, Id id, int windowBytes) {
+    OpenWireProducer(OpenWireConnection connection, SessionMemberId id, int windowBytes) {
         super(connection, FlowSupport.CREDIT);
         String connectionId = connection.handshake().connectionId();
         this.connection = connection;
@@ -78,7 +78,7 @@ final class OpenWireProducer extends ParkingProducer {
         return transacted;
     }
 
-    void onSend(Request request, Send send) {
+    void onSend(CommandEnvelope request, SendMessage send) {
         OpenWireHeader header = send.header();
         JmsDestination changed;
         long delayMillis;
@@ -126,7 +126,7 @@ final class OpenWireProducer extends ParkingProducer {
         return true;
     }
 
-    private void resolve(Request request, Send send, JmsDestination changed, long delayMillis) {
+    private void resolve(CommandEnvelope request, SendMessage send, JmsDestination changed, long delayMillis) {
         List<PublishDestination> targets = new ArrayList<>(1);
         connection.inbound().addPartialBytes(request.sizeBytes());
         CommandSteps steps = dispatcher.await(error -> {
@@ -148,7 +148,7 @@ final class OpenWireProducer extends ParkingProducer {
         steps.finish();
     }
 
-    private void admit(Request request, Send send, List<PublishDestination> targets, long delayMillis) {
+    private void admit(CommandEnvelope request, SendMessage send, List<PublishDestination> targets, long delayMillis) {
         if (dispatcher.backlog().mustWait(targets)) {
             Runnable later = () -> publishAll(request, send, targets, delayMillis);
             dispatcher.backlog().park(send.header().transaction(), targets, request.sizeBytes(), later);
@@ -158,7 +158,7 @@ final class OpenWireProducer extends ParkingProducer {
     }
 
     /** The queues of a composite destination share one message, so they are admitted together. */
-    private void publishAll(Request request, Send send, List<PublishDestination> targets, long delayMillis) {
+    private void publishAll(CommandEnvelope request, SendMessage send, List<PublishDestination> targets, long delayMillis) {
         OpenWireHeader header = send.header();
         TransactionKey transaction = header.transaction();
         transacted = transaction != null;
@@ -235,7 +235,7 @@ final class OpenWireProducer extends ParkingProducer {
         }
     }
 
-    private void refuse(Request request, Send send, OpenWireError error) {
+    private void refuse(CommandEnvelope request, SendMessage send, OpenWireError error) {
         connection.respond(request, error);
         // The application has not seen the failure of a one-way send, so its commit must not succeed.
         if (!request.responseRequired() && send.header().transaction() instanceof TransactionKey key) {
@@ -247,7 +247,7 @@ final class OpenWireProducer extends ParkingProducer {
     // ---- flow control
 
     /** One ProducerAck covers all the sends of an iteration. */
-    private void returnWindow(Request request, Send send) {
+    private void returnWindow(CommandEnvelope request, SendMessage send) {
         if (windowId == null || request.responseRequired()) {
             return;
         }

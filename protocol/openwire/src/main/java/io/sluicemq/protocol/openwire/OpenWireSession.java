@@ -9,7 +9,7 @@ import io.sluicemq.protocol.common.connection.ConnectionReport;
 import io.sluicemq.protocol.common.connection.ProtocolChannel;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddConsumer;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddProducer;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Id;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -33,12 +33,12 @@ final class OpenWireSession implements ProtocolChannel {
     }
 
     @Nullable
-    OpenWireProducer producer(Id id) {
+    OpenWireProducer producer(SessionMemberId id) {
         return producers.get(id.value());
     }
 
     @Nullable
-    OpenWireConsumer consumer(Id id) {
+    OpenWireConsumer consumer(SessionMemberId id) {
         return consumers.get(id.value());
     }
 
@@ -94,14 +94,14 @@ final class OpenWireSession implements ProtocolChannel {
         connection.session().connectionMemory().adjust(-members * MEMBER_BYTES);
     }
 
-    void removeProducer(Id id) {
+    void removeProducer(SessionMemberId id) {
         if (producers.remove(id.value()) instanceof OpenWireProducer producer) {
             releaseMemory(1);
             producer.remove();
         }
     }
 
-    void removeConsumer(Id id, long lastDeliveredId, CommandSteps steps) {
+    void removeConsumer(SessionMemberId id, long lastDeliveredId, CommandSteps steps) {
         if (consumers.remove(id.value()) instanceof OpenWireConsumer consumer) {
             releaseMemory(1);
             consumer.close(lastDeliveredId, steps.add());

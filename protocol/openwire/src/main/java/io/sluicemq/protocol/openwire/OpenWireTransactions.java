@@ -12,8 +12,8 @@ import io.sluicemq.api.XaSession;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.LocalKey;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Request;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Transact;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.ControlTransaction;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionStep;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.XaKey;
@@ -32,7 +32,7 @@ final class OpenWireTransactions {
     private static final int TRANSACTION_BYTES = 1024;
 
     private final OpenWireConnection connection;
-    private final Map<Long, Local> locals = new HashMap<>();
+    private final Map<Long, LocalWork> locals = new HashMap<>();
     private @Nullable XaSession xa;
 
     OpenWireTransactions(OpenWireConnection connection) {
@@ -47,8 +47,8 @@ final class OpenWireTransactions {
     }
 
     /** Returns null for a transaction whose commit is going to fail. */
-    private @Nullable Local active(TransactionKey key) {
-        Local local = key instanceof LocalKey(long value) ? locals.get(value) : null;
+    private @Nullable LocalWork active(TransactionKey key) {
+        LocalWork local = key instanceof LocalKey(long value) ? locals.get(value) : null;
         return local == null || local.failure != null ? null : local;
     }
 
@@ -57,7 +57,7 @@ final class OpenWireTransactions {
         if (key instanceof XaKey(XaId xid)) {
             return xa().publish(xid, message, null);
         }
-        return active(key) instanceof Local local ? local.work.publish(message) : 0;
+        return active(key) instanceof LocalWork local ? local.work.publish(message) : 0;
     }
 
     /** @param restore takes the deliveries back if the transaction does not commit */
@@ -67,7 +67,7 @@ final class OpenWireTransactions {
                 restore.run();
                 return true;
             });
-        } else if (active(key) instanceof Local local) {
+        } else if (active(key) instanceof LocalWork local) {
             local.restores.add(restore);
             local.work.settle(deliveries, Outcome.ACCEPTED);
         } else {
@@ -79,12 +79,12 @@ final class OpenWireTransactions {
     void fail(TransactionKey key, String reason) {
         if (key instanceof XaKey(XaId xid) && connection.dispatcher().isOpen()) {
             xa().fail(xid, reason);
-        } else if (active(key) instanceof Local local) {
+        } else if (active(key) instanceof LocalWork local) {
             local.rollback(reason);
         }
     }
 
-    void process(Request request, Transact command) {
+    void process(CommandEnvelope request, ControlTransaction command) {
         if (command.step() == TransactionStep.RECOVER) {
             Runnable done = connection.dispatcher().await(_ -> {})::finish;
             xa().recover(branches -> {
@@ -101,7 +101,7 @@ final class OpenWireTransactions {
         }
     }
 
-    private void processXa(Request request, TransactionStep step, XaId xid) {
+    private void processXa(CommandEnvelope request, TransactionStep step, XaId xid) {
         Consumer<XaResult> respond = result -> {
             if (result.isOk() && step == TransactionStep.PREPARE) {
                 connection.send(OpenWireFrames.integerResponse(request.id(), result.code().value()));
@@ -119,12 +119,12 @@ final class OpenWireTransactions {
         }
     }
 
-    private void processLocal(Request request, TransactionStep step, long id) {
+    private void processLocal(CommandEnvelope request, TransactionStep step, long id) {
         if (step == TransactionStep.BEGIN) {
             begin(request, id);
             return;
         }
-        Local local = locals.remove(id);
+        LocalWork local = locals.remove(id);
         if (local == null) {
             boolean harmless = step == TransactionStep.ROLLBACK;
             connection.respond(request, harmless ? null : OpenWireError.rolledBack("unknown transaction " + id));
@@ -137,16 +137,16 @@ final class OpenWireTransactions {
         }
     }
 
-    private void begin(Request request, long id) {
+    private void begin(CommandEnvelope request, long id) {
         BrokerError refusal =
                 locals.containsKey(id) ? null : connection.session().connectionMemory().reserve(TRANSACTION_BYTES);
         if (refusal == null) {
-            locals.computeIfAbsent(id, _ -> new Local());
+            locals.computeIfAbsent(id, _ -> new LocalWork());
         }
         connection.respond(request, refusal == null ? null : OpenWireError.of(refusal));
     }
 
-    private void complete(Request request, @Nullable OpenWireError error) {
+    private void complete(CommandEnvelope request, @Nullable OpenWireError error) {
         connection.session().connectionMemory().adjust(-TRANSACTION_BYTES);
         connection.respond(request, error);
     }
@@ -159,7 +159,7 @@ final class OpenWireTransactions {
         }
     }
 
-    private final class Local {
+    private final class LocalWork {
         private final List<Runnable> restores = new ArrayList<>(0);
         private final BrokerSession.Transaction work = connection.session().beginTransaction(this::rollback);
 
@@ -175,7 +175,7 @@ final class OpenWireTransactions {
             }
         }
 
-        void commit(Request request) {
+        void commit(CommandEnvelope request) {
             connection.beginCleanup();
             work.commit(Callback.then(() -> onCommitEnded(request, null), error -> {
                 restores.forEach(Runnable::run);
@@ -183,7 +183,7 @@ final class OpenWireTransactions {
             }));
         }
 
-        private void onCommitEnded(Request request, @Nullable OpenWireError error) {
+        private void onCommitEnded(CommandEnvelope request, @Nullable OpenWireError error) {
             complete(request, error);
             connection.endCleanup();
         }

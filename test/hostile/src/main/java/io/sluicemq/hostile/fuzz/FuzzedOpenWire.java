@@ -5,7 +5,7 @@ import io.sluicemq.api.value.Binary;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.openwire.OpenWireProvider;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Id;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
 import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 
 /** A failover client, whose acknowledgements need not know the broker's delivery IDs. */
 final class FuzzedOpenWire implements FuzzedProtocol {
-    private static final Id ID = new Id(1, 1);
+    private static final SessionMemberId ID = new SessionMemberId(1, 1);
     private static final JmsDestination FANOUT = new JmsDestination("amq.fanout", true, false);
     private static final JmsDestination QUEUES = new JmsDestination("q.a,q.b", false, false);
     private static final JmsDestination TEMPORARY = new JmsDestination("c:1", false, true);

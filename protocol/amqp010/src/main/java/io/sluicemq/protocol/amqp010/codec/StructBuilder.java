@@ -102,8 +102,8 @@ public final class StructBuilder {
     /** Returns the type code if there is one, a command's session header, the packing flags and the fields. */
     public byte[] encode() {
         int headerBytes = type.kind() == StructType.Kind.COMMAND ? Short.BYTES : 0;
-        int codeBytes = type.code() == 0 ? 0 : Struct.CODE_BYTES;
-        int size = codeBytes + headerBytes + Struct.FLAG_BYTES;
+        int codeBytes = type.code() == 0 ? 0 : EncodedStruct.CODE_BYTES;
+        int size = codeBytes + headerBytes + EncodedStruct.FLAG_BYTES;
         int flags = 0;
         for (Map.Entry<Integer, byte[]> field : values.entrySet()) {
             flags |= 1 << field.getKey();

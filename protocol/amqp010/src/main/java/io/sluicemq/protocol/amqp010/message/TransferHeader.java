@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.sluicemq.api.Message;
 import io.sluicemq.protocol.amqp010.codec.EncodedMap;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
-import io.sluicemq.protocol.amqp010.codec.Struct;
+import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.StructBuilder;
 import io.sluicemq.protocol.amqp010.codec.StructType;
 import java.nio.ByteBuffer;
@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** A view of a header segment, which is a sequence of size-prefixed structs. An absent struct has no fields. */
-public record TransferHeader(byte[] bytes, Struct delivery, Struct properties) {
+public record TransferHeader(byte[] bytes, EncodedStruct delivery, EncodedStruct properties) {
 
     public static final int MAX_PRIORITY = 9;
 
@@ -32,13 +32,13 @@ public record TransferHeader(byte[] bytes, Struct delivery, Struct properties) {
     /** The specification counts seconds and Qpid JMS milliseconds. This is the year 5138 or 1973 respectively. */
     private static final long MIN_EPOCH_MILLIS = 100_000_000_000L;
 
-    private static final Struct NO_DELIVERY = new Struct(StructType.DELIVERY_PROPERTIES, new byte[0], 0, 0);
-    private static final Struct NO_PROPERTIES = new Struct(StructType.MESSAGE_PROPERTIES, new byte[0], 0, 0);
+    private static final EncodedStruct NO_DELIVERY = new EncodedStruct(StructType.DELIVERY_PROPERTIES, new byte[0], 0, 0);
+    private static final EncodedStruct NO_PROPERTIES = new EncodedStruct(StructType.MESSAGE_PROPERTIES, new byte[0], 0, 0);
 
     /** Locates the structs, or throws {@link MalformedInputException}. */
     public static TransferHeader of(byte[] bytes) {
-        Struct delivery = NO_DELIVERY;
-        Struct properties = NO_PROPERTIES;
+        EncodedStruct delivery = NO_DELIVERY;
+        EncodedStruct properties = NO_PROPERTIES;
         ByteBuffer in = ByteBuffer.wrap(bytes);
         while (in.hasRemaining()) {
             int size = in.remaining() < Integer.BYTES ? 0 : in.getInt();
@@ -48,9 +48,9 @@ public record TransferHeader(byte[] bytes, Struct delivery, Struct properties) {
             int end = in.position() + size;
             int code = in.getChar();
             if (code == StructType.DELIVERY_PROPERTIES.code() && delivery == NO_DELIVERY) {
-                delivery = new Struct(StructType.DELIVERY_PROPERTIES, bytes, in.position(), end);
+                delivery = new EncodedStruct(StructType.DELIVERY_PROPERTIES, bytes, in.position(), end);
             } else if (code == StructType.MESSAGE_PROPERTIES.code() && properties == NO_PROPERTIES) {
-                properties = new Struct(StructType.MESSAGE_PROPERTIES, bytes, in.position(), end);
+                properties = new EncodedStruct(StructType.MESSAGE_PROPERTIES, bytes, in.position(), end);
             } else {
                 throw new MalformedInputException("unsupported or repeated struct " + code + " in a message header");
             }
@@ -122,7 +122,7 @@ public record TransferHeader(byte[] bytes, Struct delivery, Struct properties) {
         return headers().get(GROUP_ID) instanceof String group ? group : null;
     }
 
-    Struct replyTo() {
+    EncodedStruct replyTo() {
         return properties.struct("reply-to", StructType.REPLY_TO);
     }
 

@@ -8,10 +8,10 @@ import org.jspecify.annotations.Nullable;
 /** The fields of a client's command that the broker uses. */
 public sealed interface OpenWireCommand {
     /** A command with its envelope. {@code sizeBytes} is the size of its frame. */
-    record Request(int id, boolean responseRequired, int sizeBytes, OpenWireCommand command) {}
+    record CommandEnvelope(int id, boolean responseRequired, int sizeBytes, OpenWireCommand command) {}
 
     /** Identifies a producer or consumer. Its connection ID is ignored, so a client cannot name another's objects. */
-    record Id(long session, long value) {
+    record SessionMemberId(long session, long value) {
         @Override
         public String toString() {
             return session + ":" + value;
@@ -40,17 +40,17 @@ public sealed interface OpenWireCommand {
         BEGIN, PREPARE, COMMIT_ONE_PHASE, COMMIT_TWO_PHASE, ROLLBACK, RECOVER, FORGET, END
     }
 
-    record Negotiate(int version, Map<String, @Nullable Object> options) implements OpenWireCommand {}
+    record NegotiateWireFormat(int version, Map<String, @Nullable Object> options) implements OpenWireCommand {}
 
-    record Connect(String connectionId, String clientId, String password, String user, boolean faultTolerant)
+    record OpenConnection(String connectionId, String clientId, String password, String user, boolean faultTolerant)
             implements OpenWireCommand {}
 
     record AddSession(long session) implements OpenWireCommand {}
 
-    record AddProducer(Id id, @Nullable JmsDestination destination, int windowBytes) implements OpenWireCommand {}
+    record AddProducer(SessionMemberId id, @Nullable JmsDestination destination, int windowBytes) implements OpenWireCommand {}
 
     record AddConsumer(
-            Id id,
+            SessionMemberId id,
             boolean browser,
             JmsDestination destination,
             int prefetch,
@@ -62,24 +62,24 @@ public sealed interface OpenWireCommand {
             implements OpenWireCommand {}
 
     /** @param type the {@link OpenWireType} of the ID */
-    record Remove(int type, Id id, long lastDeliveredId) implements OpenWireCommand {}
+    record RemoveResource(int type, SessionMemberId id, long lastDeliveredId) implements OpenWireCommand {}
 
     record ChangeDestination(JmsDestination destination, boolean add) implements OpenWireCommand {}
 
-    record Unsubscribe(String name) implements OpenWireCommand {}
+    record RemoveSubscription(String name) implements OpenWireCommand {}
 
-    record Transact(@Nullable TransactionKey key, TransactionStep step) implements OpenWireCommand {}
+    record ControlTransaction(@Nullable TransactionKey key, TransactionStep step) implements OpenWireCommand {}
 
     /**
      * @param payloadBytes the size of the content and the properties
      * @param refusal the size limit that made the broker discard the body, or null
      */
-    record Send(OpenWireHeader header, byte[] body, long payloadBytes, @Nullable String refusal)
+    record SendMessage(OpenWireHeader header, byte[] body, long payloadBytes, @Nullable String refusal)
             implements OpenWireCommand {}
 
-    record Acknowledge(
+    record AcknowledgeMessages(
             @Nullable TransactionKey transaction,
-            Id consumer,
+            SessionMemberId consumer,
             AckType type,
             @Nullable MessageRef first,
             @Nullable MessageRef last,
@@ -87,10 +87,10 @@ public sealed interface OpenWireCommand {
             implements OpenWireCommand {}
 
     /** @param timeoutMillis 0 to wait indefinitely; negative not to wait */
-    record Pull(Id consumer, long timeoutMillis) implements OpenWireCommand {}
+    record PullMessage(SessionMemberId consumer, long timeoutMillis) implements OpenWireCommand {}
 
-    record SetPrefetch(Id consumer, int prefetch) implements OpenWireCommand {}
+    record SetPrefetch(SessionMemberId consumer, int prefetch) implements OpenWireCommand {}
 
     /** A command of which only the {@link OpenWireType} is decoded. */
-    record Other(int type) implements OpenWireCommand {}
+    record UndecodedCommand(int type) implements OpenWireCommand {}
 }

@@ -2,23 +2,23 @@ package io.sluicemq.protocol.openwire.codec;
 
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AckType;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Acknowledge;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AcknowledgeMessages;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddConsumer;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddProducer;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddSession;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.ChangeDestination;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Connect;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Id;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.OpenConnection;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.MessageRef;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Negotiate;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Other;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Pull;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Remove;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Request;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.NegotiateWireFormat;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.UndecodedCommand;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.PullMessage;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.RemoveResource;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SetPrefetch;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Transact;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.ControlTransaction;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionStep;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Unsubscribe;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.RemoveSubscription;
 import java.util.List;
 import java.util.Map;
 
@@ -36,17 +36,17 @@ public final class OpenWireDecoder {
      * @param fingerprints whether acknowledgements need {@link MessageRef#fingerprint}
      * @throws OpenWireFormatException if the frame is malformed
      */
-    public static Request decode(byte[] frame, boolean fingerprints) {
+    public static CommandEnvelope decode(byte[] frame, boolean fingerprints) {
         OpenWireReader in = new OpenWireReader(frame, 0);
         int type = in.int8();
         return type == OpenWireType.WIRE_FORMAT_INFO
-                ? new Request(0, false, frame.length, negotiate(in))
-                : new Request(in.int32(), in.bool(), frame.length, command(type, in, fingerprints));
+                ? new CommandEnvelope(0, false, frame.length, negotiate(in))
+                : new CommandEnvelope(in.int32(), in.bool(), frame.length, command(type, in, fingerprints));
     }
 
     private static OpenWireCommand negotiate(OpenWireReader in) {
         in.skip(OpenWireFrames.MAGIC.length());
-        return new Negotiate(
+        return new NegotiateWireFormat(
                 in.int32(),
                 in.bool() ? new PrimitiveCodec(new OpenWireReader(in.bytes(in.int32()), 0)).readMap() : Map.of());
     }
@@ -55,7 +55,7 @@ public final class OpenWireDecoder {
         return switch (type) {
             case OpenWireType.MESSAGE_ACK -> {
                 in.skipDestination();
-                yield new Acknowledge(
+                yield new AcknowledgeMessages(
                         in.transaction(),
                         in.id(OpenWireType.CONSUMER_ID),
                         constant(ACK_TYPES, in.int8()),
@@ -69,7 +69,7 @@ public final class OpenWireDecoder {
             case OpenWireType.PRODUCER_INFO -> addProducer(in);
             case OpenWireType.TRANSACTION_INFO -> {
                 in.skipConnectionId();
-                yield new Transact(in.transaction(), constant(STEPS, in.int8()));
+                yield new ControlTransaction(in.transaction(), constant(STEPS, in.int8()));
             }
             case OpenWireType.DESTINATION_INFO -> {
                 in.skipConnectionId();
@@ -77,23 +77,23 @@ public final class OpenWireDecoder {
             }
             case OpenWireType.REMOVE_SUBSCRIPTION_INFO -> {
                 in.skipConnectionId();
-                yield new Unsubscribe(in.text());
+                yield new RemoveSubscription(in.text());
             }
             case OpenWireType.REMOVE_INFO -> {
                 int kind = in.begin(OpenWireType.CONNECTION_ID, OpenWireType.PRODUCER_ID);
-                yield new Remove(kind, in.idFields(kind), in.int64());
+                yield new RemoveResource(kind, in.idFields(kind), in.int64());
             }
             case OpenWireType.MESSAGE_PULL -> {
-                Id id = in.id(OpenWireType.CONSUMER_ID);
+                SessionMemberId id = in.id(OpenWireType.CONSUMER_ID);
                 in.skipDestination();
-                yield new Pull(id, in.int64());
+                yield new PullMessage(id, in.int64());
             }
             case OpenWireType.CONSUMER_CONTROL -> {
                 in.skipDestination();
                 in.skip(1); // close
                 yield new SetPrefetch(in.id(OpenWireType.CONSUMER_ID), in.int32());
             }
-            default -> new Other(type);
+            default -> new UndecodedCommand(type);
         };
     }
 
@@ -112,11 +112,11 @@ public final class OpenWireDecoder {
         String user = in.text();
         in.skipBrokerPath();
         in.skip(3); // brokerMasterConnector, manageable, clientMaster
-        return new Connect(id, clientId, password, user, in.bool());
+        return new OpenConnection(id, clientId, password, user, in.bool());
     }
 
     private static OpenWireCommand addProducer(OpenWireReader in) {
-        Id id = in.id(OpenWireType.PRODUCER_ID);
+        SessionMemberId id = in.id(OpenWireType.PRODUCER_ID);
         JmsDestination destination = in.destination();
         in.skipBrokerPath();
         in.skip(1); // dispatchAsync
@@ -124,7 +124,7 @@ public final class OpenWireDecoder {
     }
 
     private static OpenWireCommand addConsumer(OpenWireReader in) {
-        Id id = in.id(OpenWireType.CONSUMER_ID);
+        SessionMemberId id = in.id(OpenWireType.CONSUMER_ID);
         boolean browser = in.bool();
         JmsDestination destination = in.requiredDestination();
         int prefetch = in.int32();

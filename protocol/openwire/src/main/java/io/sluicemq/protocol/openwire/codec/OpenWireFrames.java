@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.XaId;
 import io.sluicemq.protocol.common.address.JmsDestination;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Id;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import java.util.List;
 import java.util.Map;
 
@@ -111,7 +111,7 @@ public final class OpenWireFrames {
     public static Frame advisory(
             byte[] consumerId, JmsDestination topic, long source, long sequence, JmsDestination subject,
             boolean added) {
-        Id producer = new Id(0, source);
+        SessionMemberId producer = new SessionMemberId(0, source);
         return out -> {
             out.command(OpenWireType.MESSAGE_DISPATCH).raw(consumerId).destination(topic);
             out.bool(true).command(OpenWireType.MESSAGE).producerId("ID:advisory", producer);

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.openwire.codec;
 
 import io.sluicemq.api.Message;
 import io.sluicemq.protocol.common.address.JmsDestination;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Id;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -25,7 +25,7 @@ public final class OpenWireHeader {
     private static final int BEFORE_REDELIVERY_BYTES = 3;
 
     private final byte[] bytes;
-    private final Id producer;
+    private final SessionMemberId producer;
     private final int destinationAt;
     private final int transactionAt;
     private final int originalDestinationAt;
@@ -145,7 +145,7 @@ public final class OpenWireHeader {
         return bytes[ENVELOPE_BYTES - 1] != 0;
     }
 
-    public Id producer() {
+    public SessionMemberId producer() {
         return producer;
     }
 

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.openwire.codec;
 
 import io.sluicemq.api.XaId;
 import io.sluicemq.protocol.common.address.JmsDestination;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Id;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.LocalKey;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.MessageRef;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
@@ -139,18 +139,18 @@ public final class OpenWireReader {
     }
 
     /** Reads a required producer or consumer ID. */
-    Id id(int type) {
+    SessionMemberId id(int type) {
         require(type);
         return idFields(type);
     }
 
-    Id idFields(int type) {
+    SessionMemberId idFields(int type) {
         skipString();
         long first = type == OpenWireType.CONNECTION_ID ? 0 : int64();
         long second = type >= OpenWireType.CONSUMER_ID ? int64() : 0;
         return type == OpenWireType.PRODUCER_ID
-                ? new Id(second, first)
-                : new Id(first, second);
+                ? new SessionMemberId(second, first)
+                : new SessionMemberId(first, second);
     }
 
     public @Nullable JmsDestination destination() {

@@ -4,7 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.protocol.common.address.JmsDestination;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.Id;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import org.jspecify.annotations.Nullable;
 
 /** Appends fields to a buffer; the inverse of {@link OpenWireReader}. */
@@ -86,11 +86,11 @@ public record OpenWireWriter(ByteBuf out) {
         return int8(type).int32(0).bool(false);
     }
 
-    public OpenWireWriter producerId(String connection, Id id) {
+    public OpenWireWriter producerId(String connection, SessionMemberId id) {
         return begin(OpenWireType.PRODUCER_ID).string(connection).int64(id.value()).int64(id.session());
     }
 
-    public OpenWireWriter consumerId(String connection, Id id) {
+    public OpenWireWriter consumerId(String connection, SessionMemberId id) {
         return begin(OpenWireType.CONSUMER_ID).string(connection).int64(id.session()).int64(id.value());
     }
 

@@ -43,7 +43,7 @@ public final class OpenWireConverter {
 
     private static final String REPLY_TO_TYPE = "x-opt-jms-reply-to";
     private static final String FOREIGN_CONNECTION = "ID:sluicemq";
-    private static final OpenWireCommand.Id FOREIGN_PRODUCER = new OpenWireCommand.Id(0, 0);
+    private static final OpenWireCommand.SessionMemberId FOREIGN_PRODUCER = new OpenWireCommand.SessionMemberId(0, 0);
     private static final int DEFAULT_PRIORITY = 4;
     private static final int MAX_PRIORITY = 9;
 

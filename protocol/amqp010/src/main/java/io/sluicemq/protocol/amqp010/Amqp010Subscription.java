@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * the credit is the window minus the transfers that the client has not completed.
  */
 @LoopOwned
-final class Subscription extends CreditedConsumer {
+final class Amqp010Subscription extends CreditedConsumer {
 
     private static final long UNLIMITED_ON_WIRE = 0xFFFF_FFFFL;
 
@@ -38,7 +38,7 @@ final class Subscription extends CreditedConsumer {
     /** See {@link #acceptImplicitly}. */
     private @Nullable Delivery lastInWindow;
 
-    Subscription(Amqp010Session session, OutgoingTransfers outgoing, ConsumerSpec spec, boolean requiresAccept) {
+    Amqp010Subscription(Amqp010Session session, OutgoingTransfers outgoing, ConsumerSpec spec, boolean requiresAccept) {
         super(session.connection());
         this.session = session;
         this.outgoing = outgoing;

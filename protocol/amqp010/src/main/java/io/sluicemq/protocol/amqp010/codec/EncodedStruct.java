@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>All methods throw {@link MalformedInputException} for invalid input.
  */
-public final class Struct {
+public final class EncodedStruct {
 
     static final int FLAG_BYTES = 2;
     static final int CODE_BYTES = 2;
@@ -23,7 +23,7 @@ public final class Struct {
     private final int[] offsets;
 
     /** Wraps {@code bytes[from, to)}, which starts with the packing flags. An empty range has no fields. */
-    public Struct(StructType type, byte[] bytes, int from, int to) {
+    public EncodedStruct(StructType type, byte[] bytes, int from, int to) {
         this.type = type;
         this.bytes = bytes;
         this.offsets = new int[type.fieldCount() + 1];
@@ -43,13 +43,13 @@ public final class Struct {
     }
 
     /** Decodes a control or command segment; returns null if its code is unknown. */
-    public static @Nullable Struct ofSegment(StructType.Kind kind, byte[] segment) {
+    public static @Nullable EncodedStruct ofSegment(StructType.Kind kind, byte[] segment) {
         if (segment.length < CODE_BYTES + (kind == StructType.Kind.COMMAND ? 1 : 0)) {
             throw new MalformedInputException("truncated segment");
         }
         int from = kind == StructType.Kind.COMMAND ? CODE_BYTES + 1 + (segment[CODE_BYTES] & 0xFF) : CODE_BYTES;
         StructType type = StructType.find(kind, (int) FieldEncoding.unsigned(segment, 0, CODE_BYTES));
-        return type == null ? null : new Struct(type, segment, from, segment.length);
+        return type == null ? null : new EncodedStruct(type, segment, from, segment.length);
     }
 
     public StructType type() {
@@ -125,9 +125,9 @@ public final class Struct {
     }
 
     /** Reads a nested struct that has no type code. */
-    public Struct struct(String name, StructType nested) {
+    public EncodedStruct struct(String name, StructType nested) {
         int field = type.indexOf(name);
-        return new Struct(nested, bytes, from(field), offsets[field + 1]);
+        return new EncodedStruct(nested, bytes, from(field), offsets[field + 1]);
     }
 
     /**
