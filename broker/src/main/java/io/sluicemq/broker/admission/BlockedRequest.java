@@ -22,6 +22,9 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     /** Staggers the retries of requests that back off together. */
     private static final int BACKOFF_SPREAD = 7;
 
+    /** A producer that has more than this blocked, in several requests, is not waiting for responses. */
+    private static final long MAX_AWAITED_BYTES = 1 << 20;
+
     private final AdmissionController admission;
     private final Loop loop;
     private final ProducerWaitQueue waitQueue;
@@ -191,13 +194,25 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         if (limitNanos != AddressLimits.NONE && !admission.isInternal()) {
             long waited = loop.nanoTime() - request.sinceNanos();
             timeoutTimer = loop.schedule(Math.max(0, limitNanos - waited), this::onTimeout);
-        } else
-            if (admission.deferrer instanceof PublishDeferrer deferrer
-                    && request instanceof PublishDeferrer.Deferrable
-                    && !DeferralQueue.isName(account.name())) {
-                        long remaining = request.sinceNanos() + deferrer.delayNanos - loop.nanoTime();
-                        timeoutTimer = loop.schedule(Math.max(0, remaining), () -> deferrer.onBlockedTooLong(this));
-                    }
+        } else if (admission.deferrer != null && request instanceof PublishDeferrer.Deferrable) {
+            PublishDeferrer deferrer = admission.deferrer;
+            long waited = loop.nanoTime() - request.sinceNanos();
+            timeoutTimer = DeferralQueue.isName(account.name())
+                    ? loop.schedule(Math.max(0, deferrer.delayNanos / 4 - waited), this::overdraw)
+                    : loop.schedule(Math.max(0, deferrer.delayNanos - waited), () -> deferrer.onBlockedTooLong(this));
+        }
+    }
+
+    /** A full deferral queue only slows down a client that waits for its response, because the call would time out. */
+    private void overdraw() {
+        timeoutTimer = null;
+        if (ticket != null && (waitQueue.requests().size() == 1 || parkedBytes() <= MAX_AWAITED_BYTES)) {
+            long bytes = request.neededBytes(account);
+            long messages = request.neededMessages(account);
+            leaveGate();
+            account.overdraw(bytes, messages);
+            admission.retry(this, new CapacityAccount.Grant(account, bytes, messages));
+        }
     }
 
     private void onTimeout() {

@@ -320,10 +320,11 @@ public final class CapacityAccount {
         }
     }
 
-    /** Whether the request would fit if the account were empty. */
+    /** Whether the request would fit if the account were empty. A deferral queue can be overdrawn by any amount. */
     public boolean canEverFit(long bytes, long messages) {
         AddressLimits all = baseLimits();
-        return bytes <= maxBytes(all) && messages <= maxMessages(all);
+        return (bytes <= maxBytes(all) && messages <= maxMessages(all))
+                || (kind == Kind.QUEUE && DeferralQueue.isName(name));
     }
 
     // ---- producer credit

@@ -15,9 +15,12 @@ import io.sluicemq.protocol.common.address.PublishDestination;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Publishes and commits that stay blocked for longer than the client can wait. */
 class DeferredPublishTest {
@@ -103,5 +106,43 @@ class DeferredPublishTest {
             Delivery delivery = client.result(callback -> client.session().get(queue, true, callback));
             assertThat(delivery.message().body()).hasSize(number);
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldConfirmWithinTheCallTimeoutWhenTheDeferralQueueIsFull(boolean transacted) {
+        JmsDestination destination = new JmsDestination("a", false, false);
+        String queue = client.source(destination, null).queue();
+        PublishDestination to = client.result(callback -> client.addresses().resolve(destination, callback));
+        client.run(() -> client.session().deferBlockedPublishes(DELAY));
+        List<Integer> sizes = Stream.concat(Stream.of(1), IntStream.range(0, 40).mapToObj(i -> 500_000 + i)).toList();
+        for (int size : sizes) {
+            send(to, size, transacted);
+            for (int second = 0; second < 29 && !confirmed.contains(size); second++) {
+                advance(Duration.ofSeconds(1));
+            }
+            assertThat(confirmed).endsWith(size);
+        }
+        for (int size : sizes) {
+            assertThat(client.ready(queue)).isOne();
+            Delivery delivery = client.result(callback -> client.session().get(queue, true, callback));
+            assertThat(delivery.message().body().length).isEqualTo(size);
+        }
+    }
+
+    @Test
+    void shouldDeferAMessageThatIsLargerThanTheDeferralQueueButBlockAProducerThatDoesNotWait() {
+        JmsDestination destination = new JmsDestination("a", false, false);
+        client.source(destination, null);
+        PublishDestination to = client.result(callback -> client.addresses().resolve(destination, callback));
+        client.run(() -> client.session().deferBlockedPublishes(DELAY));
+        send(to, 1, false);
+        send(to, 16 << 20, false);
+        advance(DELAY);
+        advance(Duration.ofSeconds(9));
+        send(to, 600_000, false);
+        send(to, 600_001, false);
+        advance(Duration.ofMinutes(10));
+        assertThat(confirmed).containsExactly(1, 16 << 20);
     }
 }
