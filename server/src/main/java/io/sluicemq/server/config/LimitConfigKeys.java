@@ -68,7 +68,7 @@ public final class LimitConfigKeys {
     public static final Option<Long> MAX_MESSAGE_SIZE = Option.of(
             "max-message-size",
             OptionType.SIZE,
-            "Maximum size of a message body.")
+            "Maximum size of a message body. The broker lowers it to 45% of the heap, or 25% for Core.")
             .between(1L, 512L << 20)
             .defaultsTo(128L << 20);
 

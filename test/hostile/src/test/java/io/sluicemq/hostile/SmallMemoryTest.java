@@ -6,8 +6,14 @@ import static org.awaitility.Awaitility.await;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
+import io.sluicemq.protocol.core.codec.PacketType;
+import io.sluicemq.protocol.core.codec.PacketWriter;
 import io.sluicemq.testkit.ChildJvm;
+import java.io.DataInputStream;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -274,5 +280,38 @@ class SmallMemoryTest {
         last.readToEnd();
         reader.send(RawFrames.queueDelete(1, "last"));
         reader.skipTo(1, 50, 41);
+    }
+
+    /** Both messages are below the default limits.max-message-size. Core does not declare a size in advance. */
+    @Test
+    void shouldRefuseMessagesThatWouldExhaustTheHeap() throws IOException {
+        Amqp091HostileClient publisher = publisher();
+        publisher.send(RawFrames.publish(1, "", "q", false, false),
+                RawFrames.header(1, 100 << 20, RawFrames.persistent()));
+        assertThat(publisher.channelCloseCode(1)).isEqualTo(406);
+
+        try (Socket core = new Socket(InetAddress.getLoopbackAddress(), broker.port())) {
+            core.setSoTimeout(20_000);
+            OutputStream out = core.getOutputStream();
+            out.write("ARTEMIS".getBytes(StandardCharsets.US_ASCII));
+            write(out, new PacketWriter().begin(PacketType.CREATE_SESSION, 1).string("s").int64(10).int32(136)
+                    .nullableString("guest").nullableString("guest").int32(1 << 16).bool(false).bool(true).bool(true)
+                    .int32(-1).nulls(2));
+            write(out, new PacketWriter().begin(PacketType.SEND_LARGE, 10).int64(0).nullableSimpleString("q").nulls(21));
+            for (int left = 800; left >= 0; left--) {
+                PacketWriter chunk = new PacketWriter().begin(PacketType.SEND_CONTINUATION, 10).int32(1 << 16)
+                        .nulls(1 << 16).bool(left > 0);
+                write(out, left > 0 ? chunk.bool(false) : chunk.int64(-1).bool(true));
+            }
+            DataInputStream in = new DataInputStream(core.getInputStream());
+            assertThat(in.readNBytes(in.readInt())).startsWith(PacketType.CREATE_SESSION_RESPONSE);
+            assertThat(new String(in.readNBytes(in.readInt()), StandardCharsets.ISO_8859_1))
+                    .contains("larger than configured max size");
+        }
+    }
+
+    private static void write(OutputStream out, PacketWriter packet) throws IOException {
+        packet.end();
+        out.write(packet.toBytes());
     }
 }

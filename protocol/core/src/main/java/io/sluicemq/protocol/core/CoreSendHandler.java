@@ -127,7 +127,9 @@ final class CoreSendHandler implements BodyAssembler.Listener {
     }
 
     private @Nullable CoreError checkSize(long bytes) {
-        long limit = connection.inbound().exceededSizeLimit(bytes);
+        long limit = bytes > BodyAssembler.MAX_UNKNOWN_LENGTH_BYTES
+                ? BodyAssembler.MAX_UNKNOWN_LENGTH_BYTES
+                : connection.inbound().exceededSizeLimit(bytes);
         return limit < 0
                 ? null
                 : new CoreError(CoreError.ILLEGAL_STATE, "message is larger than configured max size " + limit);

@@ -17,6 +17,9 @@ public final class BodyAssembler {
 
     public static final int UNKNOWN_LENGTH = -1;
 
+    /** A body of unknown length is copied once it is complete, so it needs twice its size. */
+    public static final long MAX_UNKNOWN_LENGTH_BYTES = Runtime.getRuntime().maxMemory() / 4;
+
     /** The channel on which the bodies arrive. */
     public interface Listener {
 
@@ -88,7 +91,9 @@ public final class BodyAssembler {
     }
 
     private int maxBytes() {
-        return declaredBytes == UNKNOWN_LENGTH ? (int) connection.limits().maxMessageBytes() : declaredBytes;
+        return declaredBytes == UNKNOWN_LENGTH
+                ? (int) Math.min(connection.limits().maxMessageBytes(), MAX_UNKNOWN_LENGTH_BYTES)
+                : declaredBytes;
     }
 
     /** Copies a part. Returns false after {@link Listener#onFailed}. */
