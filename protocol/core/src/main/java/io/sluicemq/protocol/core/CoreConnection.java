@@ -20,7 +20,6 @@ import io.sluicemq.protocol.core.codec.PacketType;
 import io.sluicemq.protocol.core.codec.PacketWriter;
 import io.sluicemq.protocol.core.message.CoreDialect;
 import java.time.Duration;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -257,17 +256,22 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
         if (dialect == CoreDialect.ARTEMIS && version < MIN_ARTEMIS_VERSION) {
             refuse(CoreError.unsupported("Artemis clients before 2.0"));
         } else {
-            login.withPassword(user, password, Callback.of(_ -> onAuthenticated(options), this::onLoginRefused));
+            login.withQualifiedName(user, password, settings().virtualHosts(),
+                    Callback.of(host -> onAuthenticated(host, options), this::onLoginRefused));
         }
     }
 
-    private void onAuthenticated(CoreSessionOptions options) {
+    private void onAuthenticated(String virtualHost, CoreSessionOptions options) {
         if (running()) {
-            openSession(options);
+            if (virtualHost.equals(session().virtualHost())) {
+                openSession(options);
+            } else {
+                onLoginRefused(new BrokerError.LoginRefused("all sessions of a connection need the same virtual host"));
+            }
             return;
         }
         Broker.SessionSpec spec = new Broker.SessionSpec(
-                virtualHost(), login.user(), transport().name(), CoreProvider.NAME, dialect().product(), this);
+                virtualHost, login.user(), transport().name(), CoreProvider.NAME, dialect().product(), this);
         Consumer<BrokerSession> connected = session -> {
             if (open(session)) {
                 session.deferBlockedPublishes(DEFER_AFTER);
@@ -276,14 +280,6 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
             }
         };
         login.connect(spec, connected, this::onLoginRefused);
-    }
-
-    /** The protocol cannot name a virtual host, so the user's permissions select it. */
-    private String virtualHost() {
-        return settings().virtualHosts().stream()
-                .filter(login.user()::canAccess)
-                .min(Comparator.comparing((String name) -> !name.equals("/")).thenComparing(Comparator.naturalOrder()))
-                .orElse("/");
     }
 
     /** Closing the socket at once would make the client report a lost connection instead of the refusal. */

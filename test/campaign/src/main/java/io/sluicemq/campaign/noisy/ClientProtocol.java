@@ -14,10 +14,6 @@ enum ClientProtocol {
         return this == AMQP091 || this == AMQP10;
     }
 
-    boolean canSelectVirtualHost() {
-        return this != CORE;
-    }
-
     ProtocolDriver connect(int port, String virtualHost, SessionMode mode, int prefetch) throws Exception {
         return switch (this) {
             case AMQP091 -> new Amqp091Driver(port, virtualHost, mode, prefetch);

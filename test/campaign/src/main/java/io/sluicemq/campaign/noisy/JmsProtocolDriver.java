@@ -43,7 +43,8 @@ final class JmsProtocolDriver implements ProtocolDriver, CompletionListener {
     JmsProtocolDriver(ClientProtocol protocol, int port, String virtualHost, SessionMode mode, int prefetch)
             throws JMSException {
         this.protocol = protocol;
-        connection = factory(protocol, port, virtualHost, prefetch).createConnection("guest", "guest");
+        connection = factory(protocol, port, virtualHost, prefetch)
+                .createConnection(protocol == ClientProtocol.AMQP10 ? "guest" : virtualHost + ":guest", "guest");
         session = connection.createSession(switch (mode) {
             case AUTO_ACK -> Session.AUTO_ACKNOWLEDGE;
             case CLIENT_ACK -> Session.CLIENT_ACKNOWLEDGE;
@@ -65,7 +66,7 @@ final class JmsProtocolDriver implements ProtocolDriver, CompletionListener {
                     + (defaultHost ? "" : "&amqp.vhost=vhost:" + virtualHost) + prefetchOption);
             case OPENWIRE ->
                 new org.apache.activemq.ActiveMQConnectionFactory("tcp" + address + "?jms.closeTimeout=5000"
-                        + (defaultHost ? "" : "&wireFormat.host=" + virtualHost) + prefetchOption);
+                        + prefetchOption);
             case CORE -> new ActiveMQConnectionFactory("tcp" + address + coreWindowOption(prefetch));
             case AMQP091 -> throw new IllegalArgumentException(protocol + " has no JMS driver");
         };

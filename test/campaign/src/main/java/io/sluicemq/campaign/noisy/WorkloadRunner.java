@@ -38,9 +38,7 @@ record WorkloadRunner(Duration maxLatency, Duration standstillTimeout, List<Clie
             noisy.start(() -> {
                 for (ClientProtocol protocol : protocols) {
                     bystanders.add(new BystanderClient(protocol, sameHost));
-                    if (protocol.canSelectVirtualHost()) {
-                        bystanders.add(new BystanderClient(protocol, otherHost));
-                    }
+                    bystanders.add(new BystanderClient(protocol, otherHost));
                 }
                 workload.run(noisy);
                 for (BystanderClient bystander : bystanders) {

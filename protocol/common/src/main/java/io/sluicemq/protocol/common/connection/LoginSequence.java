@@ -13,6 +13,7 @@ import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -145,6 +146,29 @@ public final class LoginSequence {
             String response = "\0" + name + "\0" + (password == null ? "" : password);
             begin("PLAIN", response.getBytes(StandardCharsets.UTF_8), listener);
         }
+    }
+
+    /**
+     * Like {@link #withPassword}, for a protocol that has no field for the virtual host. The result is the virtual
+     * host: the one in a name of the form {@code VHOST:USER}, otherwise {@code /} or the only one that the user may
+     * access. The broker never chooses among several, because the choice would change when one is added or deleted.
+     */
+    public void withQualifiedName(
+            @Nullable String name, @Nullable String password, Set<String> virtualHosts, Callback<String> callback) {
+        String[] parts = name == null ? new String[0] : name.split(":", 2);
+        boolean qualified = parts.length == 2 && virtualHosts.contains(parts[0]);
+        withPassword(qualified ? parts[1] : name, password, Callback.of(principal -> {
+            List<String> permitted =
+                    qualified ? List.of(parts[0]) : virtualHosts.stream().filter(principal::canAccess).toList();
+            if (permitted.isEmpty() || permitted.contains("/")) {
+                callback.onSuccess("/");
+            } else if (permitted.size() == 1) {
+                callback.onSuccess(permitted.getFirst());
+            } else {
+                callback.onFailure(new BrokerError.LoginRefused(
+                        principal + " has access to several virtual hosts; log in as VHOST:" + principal.name()));
+            }
+        }, callback::onFailure));
     }
 
     /** Verifies a new secret for the authenticated user. Reading continues meanwhile. */

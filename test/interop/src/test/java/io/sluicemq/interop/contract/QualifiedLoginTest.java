@@ -1,0 +1,49 @@
+package io.sluicemq.interop.contract;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sluicemq.server.SluiceMQ;
+import jakarta.jms.Connection;
+import jakarta.jms.Session;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** Core and OpenWire have no field for the virtual host, so the user name selects it. */
+class QualifiedLoginTest {
+    private static final String CONFIGURATION = """
+            virtual-hosts: [/, a, b]
+            users:
+              - {name: all, password: secret}
+              - {name: one, password: secret, virtual-hosts: [b]}
+              - {name: two, password: secret, virtual-hosts: [a, b]}
+            """;
+
+    @ParameterizedTest
+    @EnumSource(names = {"ARTEMIS", "HORNETQ", "ACTIVEMQ_6"})
+    void shouldNeverGuessAVirtualHost(ContractClient client, @TempDir Path directory) throws Exception {
+        Path file = Files.writeString(directory.resolve("sluicemq.yaml"), CONFIGURATION);
+        try (SluiceMQ server = SluiceMQ.builder().config(file).port(0).start()) {
+            send(client, server, "all");
+            send(client, server, "a:two");
+            send(client, server, "one");
+            assertThat(server.counters().queues()).as("a queue in each virtual host").isEqualTo(3);
+
+            assertThatThrownBy(() -> send(client, server, "two")).hasStackTraceContaining("log in as VHOST:two");
+            for (String refused : new String[] {"a:one", "deleted:all"}) {
+                assertThatThrownBy(() -> send(client, server, refused)).hasStackTraceContaining("SecurityException");
+            }
+        }
+    }
+
+    private static void send(ContractClient client, SluiceMQ server, String user) throws Exception {
+        ContractDriver.Settings settings = new ContractDriver.Settings(server.amqpPort(), user, "secret", "id", true);
+        try (Connection connection = ((JmsContractDriver) client.driver).open(settings)) {
+            Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+            session.createProducer(session.createQueue("q")).send(session.createMessage());
+        }
+    }
+}
