@@ -22,6 +22,11 @@ public interface Broker {
         return "";
     }
 
+    /** Returns 16 hexadecimal digits that a client cannot compute from the text. They do not change with a restart. */
+    default String sign(String text) {
+        throw new UnsupportedOperationException("this broker serves no clients");
+    }
+
     /** Adjusts the counts of suspended links and their deliveries by the given deltas. Call on {@link #homeLoop}. */
     void onSuspendedLinksChanged(int links, int deliveries);
 

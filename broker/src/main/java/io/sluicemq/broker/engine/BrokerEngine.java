@@ -3,6 +3,7 @@ package io.sluicemq.broker.engine;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.DuplicateId;
 import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
@@ -76,6 +77,7 @@ public final class BrokerEngine implements LinkBroker {
 
     private final Quota topologyMemory = new Quota();
     private final Map<VirtualHost, LinkQueueRegistry> linkQueues = new CopyOnWriteMap<>();
+    private final UUID secret;
     private final String brokerId;
     private final Quota connectionMemory = new Quota();
     private CheckpointCoordinator checkpoints;
@@ -94,7 +96,8 @@ public final class BrokerEngine implements LinkBroker {
             Consumer<JournalState> stateListener) {
         MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), loops.get(0));
         DuplicateIdStore duplicateIds = new DuplicateIdStore(config.memoryBudgetBytes());
-        this.brokerId = brokerId(store == null ? UUID.randomUUID() : store.journal().id());
+        this.secret = store == null ? UUID.randomUUID() : store.journal().id();
+        this.brokerId = brokerId(secret);
         this.contexts = new LoopContext[loops.size()];
         this.sessions = new SessionRegistry[loops.size()];
         this.config = config;
@@ -297,6 +300,11 @@ public final class BrokerEngine implements LinkBroker {
     @Override
     public String brokerId() {
         return brokerId;
+    }
+
+    @Override
+    public String sign(String text) {
+        return HexFormat.of().toHexDigits(DuplicateId.of(secret + text).high());
     }
 
     @Override

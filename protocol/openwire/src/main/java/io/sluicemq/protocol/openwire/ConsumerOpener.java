@@ -71,7 +71,7 @@ final class ConsumerOpener {
         JmsDestination target = part.topic() && !part.temporary()
                 ? new JmsDestination(DestinationSyntax.toBindingKey(part.name()), true, false)
                 : destinations.toBroker(part);
-        JmsSourceResolver.CommandEnvelope request = new JmsSourceResolver.CommandEnvelope(
+        JmsSourceResolver.Request request = new JmsSourceResolver.Request(
                 target,
                 command.subscription() instanceof String name ? destinations.subscription(name) : null,
                 false,

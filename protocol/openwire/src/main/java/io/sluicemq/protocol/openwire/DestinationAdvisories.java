@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Announces temporary destinations, because the client refuses to send to one that it has not heard of. Anyone who
- * knows such a name may use it, so a user without write permission for it learns it only as a message's reply-to.
+ * knows such a name may use it, so another user without write permission for it learns it only as a reply-to.
  */
 @LoopOwned
 final class DestinationAdvisories {
@@ -129,12 +129,14 @@ final class DestinationAdvisories {
             stop = connection.session().addresses().watchDestinations(DestinationAdvisories::isTemporary, this, listed);
         }
 
-        /** A deleted name reveals the other names of its connection, so only clients that know it are told. */
+        /** A client creates a deleted name again after a failover, so only clients that know it are told. */
         @Override
         public void onChanged(String name, boolean topic, boolean exists) {
+            JmsDestination destination = new JmsDestination(name, topic, true);
             if ((!exists && replyNames.remove(name.hashCode()))
-                    || connection.handshake().isGranted(Permission.WRITE, name)) {
-                send(new JmsDestination(name, topic, true), exists);
+                    || connection.handshake().isGranted(Permission.WRITE, name)
+                    || !destinations.toClient(destination).equals(destination)) {
+                send(destination, exists);
                 if (!connection.output().isWritable()) {
                     chargeBacklog();
                 }

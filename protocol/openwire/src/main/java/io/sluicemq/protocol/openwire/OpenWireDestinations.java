@@ -39,25 +39,32 @@ final class OpenWireDestinations {
         return topic ? TopologyOperations.TEMPORARY_TOPIC_PREFIX : TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX;
     }
 
-    /** Gives a temporary destination the form of a generated name, which permissions and links recognize. */
+    /**
+     * Gives a temporary destination the form of a generated name, which anyone who knows it may send to. The client's
+     * name follows from its connection ID, which is public, so a signature makes the result unguessable.
+     */
     JmsDestination toBroker(JmsDestination destination) {
         boolean topic = destination.topic();
-        String name = destination.name();
-        return !destination.temporary() || name.startsWith(temporaryPrefix(topic))
-                ? destination
-                : new JmsDestination(
-                        topic ? addresses.temporaryTopicName(name) : addresses.temporaryQueueName(name), topic, true);
+        if (!destination.temporary() || destination.name().startsWith(temporaryPrefix(topic))) {
+            return destination;
+        }
+        String id = signed(destination.name());
+        return new JmsDestination(
+                topic ? addresses.temporaryTopicName(id) : addresses.temporaryQueueName(id), topic, true);
     }
 
-    /** The inverse of {@link #toBroker} for a temporary destination. Those of other nodes keep their names. */
+    private String signed(String name) {
+        return name + "-" + connection.handshake().sign(name);
+    }
+
+    /** The inverse of {@link #toBroker}. The destinations of other users, protocols and nodes keep their names. */
     JmsDestination toClient(JmsDestination destination) {
         String name = destination.name();
-        String prefix = temporaryPrefix(destination.topic());
-        int end = name.length() - addresses.nodeSuffix().length();
-        // The name that a client chooses has a colon before its sequence number; a generated name has none.
-        return name.startsWith(prefix) && name.endsWith(addresses.nodeSuffix()) && name.contains(":")
-                ? new JmsDestination(name.substring(prefix.length(), end), destination.topic(), true)
-                : destination;
+        int start = temporaryPrefix(destination.topic()).length();
+        int end = name.lastIndexOf('-', name.length() - addresses.nodeSuffix().length() - 1);
+        JmsDestination chosen =
+                end > start ? new JmsDestination(name.substring(start, end), destination.topic(), true) : destination;
+        return toBroker(chosen).equals(destination) ? chosen : destination;
     }
 
     /** Returns whether a client can send to a temporary destination, given in the broker's form. */
@@ -107,8 +114,11 @@ final class OpenWireDestinations {
                         steps.fail(OpenWireError.invalidDestination("invalid name for a temporary destination"));
                     } else
                 if (!owned.contains(toBroker(destination).name())) {
-                    resolver.createTemporary(destination.topic() ? destination : toBroker(destination),
-                            steps.then(owned::add));
+                    resolver.createTemporary(
+                    destination.topic()
+                            ? new JmsDestination(signed(destination.name()), true, true)
+                            : toBroker(destination),
+                    steps.then(owned::add));
                 }
     }
 

@@ -3,9 +3,7 @@ package io.sluicemq.protocol.openwire;
 import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.DuplicateId;
 import io.sluicemq.api.Permission;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.VirtualHostPermissions;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ProtocolContext;
@@ -36,7 +34,7 @@ final class OpenWireHandshake {
     private final ProtocolSettings settings;
     private final FailoverRegistry registry;
     private final LoginSequence login;
-    private final String brokerId;
+    private final Broker broker;
     private boolean negotiated;
     private String virtualHost = "/";
     private String product = "";
@@ -48,7 +46,7 @@ final class OpenWireHandshake {
     OpenWireHandshake(OpenWireConnection connection, ProtocolContext context, FailoverRegistry registry) {
         this.connection = connection;
         this.settings = context.settings();
-        this.brokerId = context.broker().brokerId();
+        this.broker = context.broker();
         this.registry = registry;
         this.login = new LoginSequence(connection, context.broker(), context.authenticator());
     }
@@ -66,9 +64,14 @@ final class OpenWireHandshake {
         return claim != null;
     }
 
-    /** Identifies the client across reconnections. It is a secure hash, so that no other user can produce it. */
+    /** Identifies the client across reconnections. No other user can produce it. */
     String failoverId() {
         return failoverId;
+    }
+
+    /** Returns a signature that differs for each user. */
+    String sign(String text) {
+        return broker.sign(login.user().name() + '\0' + text);
     }
 
     boolean isGranted(Permission permission, String name) {
@@ -96,9 +99,6 @@ final class OpenWireHandshake {
                     "OpenWire version " + offer.version() + " is not supported; the minimum is " + MIN_VERSION);
         }
         product = options.get("ProviderName") instanceof String name ? name : "";
-        if (options.get("Host") instanceof String host && settings.virtualHosts().contains(host)) {
-            virtualHost = host;
-        }
         connection.report().setTuning(0, 0, (int) TimeUnit.MILLISECONDS.toSeconds(inactivityMillis));
         if (inactivityMillis > 0) {
             connection.idle().start(2 * inactivityMillis, Math.max(MIN_HEARTBEAT_MILLIS, inactivityMillis / 3));
@@ -111,10 +111,11 @@ final class OpenWireHandshake {
         if (Math.max(connectionId.length(), clientId.length()) > MAX_ID_CHARACTERS) {
             throw new OpenWireFormatException("a client or connection ID exceeds " + MAX_ID_CHARACTERS + " characters");
         }
-        Consumer<UserPrincipal> authenticated = user -> {
-            failoverId = Long.toHexString(DuplicateId.of(user.name() + '\0' + connectionId).high());
+        Consumer<String> authenticated = host -> {
+            virtualHost = host;
+            failoverId = sign(connectionId);
             if (connect.faultTolerant() && claim == null) {
-                claim = new FailoverRegistry.Key(virtualHost, user.name(), connectionId);
+                claim = new FailoverRegistry.Key(host, login.user().name(), connectionId);
                 FailoverRegistry.Key key = claim;
                 connection.pauses().add(ReadPauseTracker.Reason.HANDSHAKE);
                 registry.claim(key, connection, () -> open(request));
@@ -122,8 +123,9 @@ final class OpenWireHandshake {
                 open(request);
             }
         };
-        login.withPassword(
-                connect.user(), connect.password(), Callback.of(authenticated, error -> refuse(request, error)));
+        login.withQualifiedName(
+                connect.user(), connect.password(), settings.virtualHosts(),
+                Callback.of(authenticated, error -> refuse(request, error)));
     }
 
     private void open(CommandEnvelope request) {
@@ -139,7 +141,7 @@ final class OpenWireHandshake {
                     if (connection.open(session)) {
                         connection.onOpened();
                         // XAResource.isSameRM compares this ID, and each virtual host has its own branches.
-                        connection.send(OpenWireFrames.brokerInfo(brokerId + ":" + virtualHost));
+                        connection.send(OpenWireFrames.brokerInfo(broker.brokerId() + ":" + virtualHost));
                         connection.respond(request, null);
                     }
                 },

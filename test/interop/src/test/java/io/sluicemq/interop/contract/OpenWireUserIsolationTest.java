@@ -1,11 +1,15 @@
 package io.sluicemq.interop.contract;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.interop.lab.InteropFixture;
 import jakarta.jms.Connection;
+import jakarta.jms.Destination;
+import jakarta.jms.InvalidDestinationException;
 import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
+import jakarta.jms.Queue;
 import jakarta.jms.Session;
 import jakarta.jms.TemporaryQueue;
 import java.util.List;
@@ -15,6 +19,8 @@ import org.apache.activemq.command.ActiveMQDestination;
 import org.apache.activemq.util.IdGenerator;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** OpenWire clients choose their own connection IDs. */
 class OpenWireUserIsolationTest {
@@ -64,13 +70,40 @@ class OpenWireUserIsolationTest {
             request.setJMSReplyTo(known);
             session.createProducer(session.createQueue("readable.q")).send(request);
             MessageConsumer requests = watching.createConsumer(watching.createQueue("readable.q"));
-            assertThat(requests.receive(ContractFixture.TIMEOUT.toMillis())).isNotNull();
-            assertThat(other.isDeleted((ActiveMQDestination) known)).isFalse();
+            Destination replyTo = requests.receive(ContractFixture.TIMEOUT.toMillis()).getJMSReplyTo();
+            assertThat(other.isDeleted((ActiveMQDestination) replyTo)).isFalse();
 
             known.delete();
 
-            InteropFixture.until("withdrawn", () -> other.isDeleted((ActiveMQDestination) known));
+            InteropFixture.until("withdrawn", () -> other.isDeleted((ActiveMQDestination) replyTo));
             assertThat(advisories.receiveNoWait()).isNull();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldNotLetAnotherUserGuessATemporaryDestination(boolean topic) throws Exception {
+        ActiveMQConnectionFactory factory = new ActiveMQConnectionFactory(
+                "tcp://127.0.0.1:" + BROKER.server().amqpPort() + "?jms.watchTopicAdvisories=false");
+        try (Connection owner = factory.createConnection(ContractBroker.USER, ContractBroker.PASSWORD);
+                Connection other = factory.createConnection(ContractBroker.RESTRICTED_USER, ContractBroker.PASSWORD)) {
+            owner.start();
+            other.start();
+            Session session = owner.createSession();
+            Destination temporary = topic ? session.createTemporaryTopic() : session.createTemporaryQueue();
+            MessageConsumer replies = session.createConsumer(temporary);
+            Session foreign = other.createSession();
+            assertThatThrownBy(() -> foreign.createProducer(temporary).send(foreign.createTextMessage("guessed")))
+                    .isInstanceOf(InvalidDestinationException.class);
+
+            Message request = session.createMessage();
+            request.setJMSReplyTo(temporary);
+            Queue requests = session.createQueue("readable.requests" + topic);
+            session.createProducer(requests).send(request);
+            long timeout = ContractFixture.TIMEOUT.toMillis();
+            Destination replyTo = foreign.createConsumer(requests).receive(timeout).getJMSReplyTo();
+            foreign.createProducer(replyTo).send(foreign.createTextMessage("reply"));
+            assertThat(replies.receive(timeout).getBody(String.class)).isEqualTo("reply");
         }
     }
 }

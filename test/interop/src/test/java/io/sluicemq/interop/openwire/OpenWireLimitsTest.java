@@ -84,6 +84,9 @@ class OpenWireLimitsTest extends OpenWireTestBase {
                   - name: app
                     password: app
                     permissions: [{virtual-host: /, configure: [q], write: [q], read: [q]}]
+                  - name: other
+                    password: other
+                    permissions: [{virtual-host: /, configure: [], write: [], read: [q]}]
                 """);
         try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start();
                 Connection requester = login(broker, "app")) {
@@ -96,7 +99,9 @@ class OpenWireLimitsTest extends OpenWireTestBase {
             request.setJMSReplyTo(replies);
             session.createProducer(queue).send(request);
 
-            try (ActiveMQConnection responder = login(broker, "app")) {
+            try (ActiveMQConnection sameUser = login(broker, "app");
+                    ActiveMQConnection responder = login(broker, "other")) {
+                assertThat(sameUser.isDeleted((ActiveMQDestination) replies)).isFalse();
                 assertThat(responder.isDeleted((ActiveMQDestination) replies)).isTrue();
                 Session responding = session(responder);
                 send(responding, expect(responding.createConsumer(queue), "request").getJMSReplyTo(), "reply");
