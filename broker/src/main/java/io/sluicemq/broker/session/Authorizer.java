@@ -151,7 +151,7 @@ final class Authorizer {
         }
         String name = queue.name();
         boolean generated = name.isEmpty()
-                || (name.startsWith(QueueSpec.GENERATED_NAME_PREFIX) && isClientNumbered(name)
+                || (name.startsWith(QueueSpec.GENERATED_NAME_PREFIX) && isClientChosen(name)
                         && host.table().queue(name) == null);
         boolean own = generated ? queue.exclusive() : isOwn(name);
         boolean autoCreated = Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED));
@@ -164,10 +164,10 @@ final class Authorizer {
     }
 
     /**
-     * Whether a temporary destination of this node has a name like OpenWire's {@code CONNECTION:NUMBER}. Such a name is
-     * predictable, and never equals one that the broker generates.
+     * Whether a temporary destination of this node has a name that a client chose. Such a name has a colon, so it never
+     * equals one that the broker generates.
      */
-    private boolean isClientNumbered(String name) {
+    private boolean isClientChosen(String name) {
         String suffix = host.replyRoutes().ownSuffix();
         return name.endsWith(suffix) && name.lastIndexOf(':', name.length() - suffix.length() - 1) >= 0;
     }
@@ -250,7 +250,7 @@ final class Authorizer {
     private boolean mayReadFrom(String exchange, String key) {
         return permissions().allows(Permission.READ, exchange)
                 || exchange.startsWith(BrokerSession.TEMPORARY_TOPIC_PREFIX)
-                        && (!isClientNumbered(exchange) || ownTopics.contains(exchange))
+                        && (!isClientChosen(exchange) || ownTopics.contains(exchange))
                 || exchange.equals(TOPIC_EXCHANGE) && key != null
                         && permissions().allowsAllMatching(Permission.READ, key);
     }

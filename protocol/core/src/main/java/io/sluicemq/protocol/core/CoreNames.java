@@ -35,6 +35,9 @@ final class CoreNames {
 
     private static final int GENERATED_LENGTH = 36;
 
+    /** A temporary queue needs no permission if its name has a colon, which the broker's own names never have. */
+    private static final String CLIENT_CHOSEN = "core:";
+
     final AddressResolver resolver;
 
     private final BrokerSession session;
@@ -109,7 +112,7 @@ final class CoreNames {
     /** Gives a temporary queue's UUID the form of a generated name, which permissions and links recognize. */
     String temporaryQueueName(String name) {
         boolean generated = name.length() == GENERATED_LENGTH && GENERATED.matcher(name).matches();
-        return generated ? addresses.temporaryQueueName(name) : name;
+        return generated ? addresses.temporaryQueueName(CLIENT_CHOSEN + name) : name;
     }
 
     /** Returns the broker's name of a queue. A temporary queue never hides an ordinary one. */
@@ -117,7 +120,7 @@ final class CoreNames {
         if (name.length() != GENERATED_LENGTH || addresses.queueExists(name)) {
             return name;
         }
-        String temporary = addresses.temporaryQueueName(name);
+        String temporary = temporaryQueueName(name);
         return addresses.queueExists(temporary) ? temporary : name;
     }
 

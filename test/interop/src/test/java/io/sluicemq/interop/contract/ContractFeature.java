@@ -22,6 +22,7 @@ enum ContractFeature {
     SEND_WHILE_BLOCKED("A blocked producer does not block other sessions' producers"),
     SLOW_CONSUMERS("Slow-consumer policies `delete`, `cycle`, `flow` and `notify`"),
     PERMISSIONS("Authentication and permissions"),
+    TEMPORARY_WITHOUT_PERMISSION("Temporary queues need no permission"),
     RESTART("Messages, acknowledgements and subscriptions survive a restart");
 
     final String description;

@@ -24,7 +24,9 @@ record LegacyQpidContractDriver(String version) implements JmsContractDriver {
     @Override
     public Map<ContractFeature, String> unsupported() {
         return Map.of(
-                ContractFeature.SEND_WHILE_BLOCKED, "The client holds a connection-wide lock during a blocked send.");
+                ContractFeature.SEND_WHILE_BLOCKED, "The client holds a connection-wide lock during a blocked send.",
+                ContractFeature.TEMPORARY_WITHOUT_PERMISSION,
+                "The client declares an ordinary queue, so its users need permissions for `regex:^TempQueue`.");
     }
 
     @Override

@@ -40,4 +40,14 @@ class PermissionContractTest {
 
         fixture.awaitStored(0);
     }
+
+    @Contract(ContractFeature.TEMPORARY_WITHOUT_PERMISSION)
+    void shouldUseATemporaryQueueWithoutPermission(ContractFixture fixture) throws Exception {
+        ContractSession session = restrictedSession(fixture);
+        ContractDestination queue = session.temporaryQueue();
+
+        session.send(queue, "own");
+
+        session.consume(queue).take("own");
+    }
 }
