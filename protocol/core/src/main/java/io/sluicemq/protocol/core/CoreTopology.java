@@ -34,11 +34,15 @@ final class CoreTopology {
     private static final int UNLIMITED_CONSUMERS = -1;
     private static final long CALL = CoreSession.UNCORRELATED;
 
+    private static final CoreError WILDCARD_QUEUE = CoreError.unsupported("wildcards in the name of a Core queue");
+
     private final CoreSession session;
     private final BrokerSession broker;
     private final CoreNames names;
     private final CoreDialect dialect;
     private final boolean autoCreates;
+
+    private String lastQueriedAddress = "";
 
     CoreTopology(CoreSession session) {
         this.session = session;
@@ -73,6 +77,11 @@ final class CoreTopology {
                 && !destination.temporary();
     }
 
+    private static boolean isWildcard(String address) {
+        String words = "." + address + ".";
+        return words.contains(".*.") || words.contains(".#.");
+    }
+
     /** Finds a consumer's queue and continues, or fails the call. */
     void openQueue(String name, long call, Consumer<QueueSpec> next) {
         Runnable find = () -> {
@@ -83,6 +92,10 @@ final class CoreTopology {
             }
         };
         if (isCreatedOnUse(name) && names.findQueue(name) == null) {
+            if (isWildcard(name)) {
+                session.fail(call, WILDCARD_QUEUE);
+                return;
+            }
             JmsDestination queue = new JmsDestination(CoreNames.withoutPrefix(name), false, false);
             new JmsSourceResolver(broker, names.resolver).open(
                     new JmsSourceResolver.Request(queue, null, false, null, null),
@@ -138,6 +151,7 @@ final class CoreTopology {
     }
 
     void queryAddress(String address) {
+        lastQueriedAddress = address;
         JmsDestination prefixed = names.parseAddress(address);
         String name = CoreNames.withoutPrefix(address);
         Set<String> queues = new LinkedHashSet<>();
@@ -186,6 +200,9 @@ final class CoreTopology {
             session.fail(call, CoreError.unsupported("the queue attributes " + request.unsupported));
         } else if (CoreNames.isManagementAddress(name)) {
             session.fail(call, CoreError.unsupported("Core management messages"));
+        } else if (request.temporary && request.requiresResponse && names.isJms() && name.equals(lastQueriedAddress)) {
+            // A JMS client would create the temporary queue of a departed requester again, and keep the reply in it.
+            session.fail(call, CoreError.of(names.notFound(name)));
         } else if (request.temporary && CoreFilters.rejectsAll(request.filter, dialect)) {
             names.resolver.createTemporary(new JmsDestination(name, true, true), respond(call));
         } else if (!request.shared && names.findQueue(name) != null) {
@@ -222,6 +239,8 @@ final class CoreTopology {
                     "a name must have 1 to " + PublishDestination.MAX_KEY_BYTES + " bytes"));
         } else if (name.startsWith(QueueSpec.GENERATED_NAME_PREFIX)) {
             session.fail(call, new CoreError(CoreError.ILLEGAL_STATE, "queue name '" + name + "' is reserved"));
+        } else if (anycast && isWildcard(address)) {
+            session.fail(call, WILDCARD_QUEUE);
         } else if (standalone) {
             broker.declareQueue(named.apply(request.temporary ? names.temporaryQueueName(name) : name), respond(call));
         } else if (request.temporary) {

@@ -10,6 +10,7 @@ import jakarta.jms.CompletionListener;
 import jakarta.jms.Connection;
 import jakarta.jms.Destination;
 import jakarta.jms.InvalidClientIDException;
+import jakarta.jms.InvalidDestinationException;
 import jakarta.jms.JMSException;
 import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
@@ -217,5 +218,42 @@ class CoreJmsTest extends CoreTestBase {
         send(session, session.createQueue("small"), "1", "2");
         MessageConsumer consumer = session.createConsumer(session.createQueue("small"));
         assertThat(List.of(receive(consumer), receive(consumer))).containsExactly("1", "2");
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldSupportWildcardsOnlyForTopics(CoreClient client) throws Exception {
+        Session session = session(client, Map.of());
+        MessageConsumer consumer = session.createConsumer(session.createTopic("news.#"));
+        send(session, session.createTopic("news.a.b"), "1");
+        assertThat(receive(consumer)).isEqualTo("1");
+        assertThatThrownBy(() -> session.createConsumer(session.createQueue("orders.*")))
+                .hasStackTraceContaining("does not support wildcards");
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldFailAReplyToADepartedRequester(CoreClient client) throws Exception {
+        Connection requester = connect(client, Map.of());
+        Session requesting = requester.createSession();
+        Message request = requesting.createMessage();
+        request.setJMSReplyTo(requesting.createTemporaryQueue());
+        requesting.createProducer(requesting.createQueue("q")).send(request);
+        requester.close();
+        await().until(() -> server.counters().queues() == 1);
+
+        Session session = session(client, Map.of());
+        Destination replyTo = session.createConsumer(session.createQueue("q")).receive(TIMEOUT_MILLIS).getJMSReplyTo();
+        assertThatThrownBy(() -> send(session, replyTo, "late")).isInstanceOf(InvalidDestinationException.class);
+        assertThat(server.counters().queues()).isOne();
+    }
+
+    @Test
+    void shouldSelectByAddress() throws Exception {
+        Session session = session(CoreClient.ARTEMIS, Map.of());
+        MessageConsumer consumer = session.createConsumer(session.createTopic("news.*"), "AMQAddress = 'news.b'");
+        send(session, session.createTopic("news.a"), "a");
+        send(session, session.createTopic("news.b"), "b");
+        assertThat(receive(consumer)).isEqualTo("b");
     }
 }

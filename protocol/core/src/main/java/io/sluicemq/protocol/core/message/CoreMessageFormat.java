@@ -65,6 +65,7 @@ public final class CoreMessageFormat implements MessageFormat {
                         ? number
                         : header.property(identifier);
             case "AMQExpiration", "HQExpiration" -> header.expiration();
+            case "AMQAddress" -> OutgoingCoreMessage.destinationOf(message.exchange(), message.routingKey()).name();
             case "AMQSize", "HQSize" -> message.headerBytes() + message.bodyBytes();
             default -> header.property(identifier);
         };
