@@ -83,6 +83,24 @@ class QpidAckModeSlowConsumerTest {
         close(connection);
     }
 
+    /** The client buffers without a limit and sends nothing, so it looks like a fast consumer. */
+    @ParameterizedTest
+    @ValueSource(strings = {"0-8", "0-9", "0-91"})
+    void shouldRetainNothingForAReceiverThatGivesNoFeedback(String version) throws Exception {
+        Connection connection = connect(version, NO_ACKNOWLEDGE);
+        try {
+            connection.start();
+            Session session = connection.createSession(false, NO_ACKNOWLEDGE);
+            MessageConsumer consumer = session.createConsumer(session.createTopic("BURL:topic://amq.topic/prices/"));
+            publish();
+            assertThat(consumer.receive(ContractFixture.TIMEOUT.toMillis())).isNotNull();
+            InteropFixture.until("the queue is empty", () -> BROKER.server().counters().readyMessages()
+                    + BROKER.server().counters().unsettledMessages() == 0);
+        } finally {
+            connection.close();
+        }
+    }
+
     private static Connection connect(String version, int mode) throws Exception {
         BROKER.server().addressSettings(List.of());
         return QpidClient.openUrl(
