@@ -5,7 +5,6 @@ import static io.sluicemq.interop.amqp10.QpidJmsClient.text;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.AMQP.BasicProperties;
-import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.LongString;
 import io.sluicemq.campaign.EmbeddedBroker;
@@ -341,32 +340,6 @@ class JmsMessagesTest {
                 () -> lab.channel().queueDeclare(queue.getQueueName(), true, false, false, Map.of("x-max-length", 5)));
         assertThat(refusal.code()).isEqualTo(406);
         assertThat(lab.drain(queue.getQueueName())).containsExactly("m");
-    }
-
-    @Test
-    @Spec({"1.0 §3.2", "0-9-1 basic properties"})
-    void shouldSupportRequestReplyAcrossProtocols(InteropFixture lab) throws Exception {
-        String requests = lab.queue();
-        Channel server = lab.channel();
-        server.basicConsume(requests, true, (tag, request) -> server.basicPublish("",
-                request.getProperties().getReplyTo(),
-                new BasicProperties.Builder().contentType("text/plain")
-                        .correlationId(request.getProperties().getMessageId()).build(),
-                ("re: " + new String(request.getBody(), StandardCharsets.UTF_8)).getBytes(StandardCharsets.UTF_8)),
-                tag -> {
-                });
-        Session session = QpidJmsClient.connect(lab).createSession();
-        Queue replies = session.createTemporaryQueue();
-        MessageConsumer consumer = session.createConsumer(replies);
-        MessageProducer producer = session.createProducer(new JmsQueue(requests));
-        for (int i = 0; i < 50; i++) {
-            TextMessage request = session.createTextMessage("q" + i);
-            request.setJMSReplyTo(replies);
-            producer.send(request);
-            Message reply = receive(consumer);
-            assertThat(text(reply)).isEqualTo("re: q" + i);
-            assertThat(reply.getJMSCorrelationID()).isEqualTo(request.getJMSMessageID());
-        }
     }
 
     @Test

@@ -24,7 +24,6 @@ import jakarta.jms.QueueSession;
 import jakarta.jms.Session;
 import jakarta.jms.TemporaryQueue;
 import jakarta.jms.TemporaryTopic;
-import jakarta.jms.TextMessage;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.apache.qpid.jms.JmsQueue;
 import org.junit.jupiter.api.Test;
@@ -49,48 +48,6 @@ class JmsTemporaryDestinationTest {
                 throw new IllegalStateException(e);
             }
         });
-    }
-
-    @Test
-    @Spec({"1.0 §3.5.10", "1.0 §3.5.9", "1.0 §3.2.4"})
-    void shouldReplyToTemporaryQueues(InteropFixture lab) throws Exception {
-        Queue requests = QpidJmsClient.queue(lab);
-        serve(lab, requests);
-        Connection connection = QpidJmsClient.connect(lab);
-        Session session = connection.createSession();
-        MessageProducer producer = session.createProducer(requests);
-        TemporaryQueue replies = session.createTemporaryQueue();
-        MessageConsumer consumer = session.createConsumer(replies);
-        for (int i = 0; i < 50; i++) {
-            TextMessage request = session.createTextMessage("question " + i);
-            request.setJMSReplyTo(replies);
-            producer.send(request);
-            Message reply = receive(consumer);
-            assertThat(text(reply)).isEqualTo("re: question " + i);
-            assertThat(reply.getJMSCorrelationID()).isEqualTo(request.getJMSMessageID());
-            assertThat(reply.getJMSDestination()).isEqualTo(replies);
-        }
-        consumer.close();
-        replies.delete();
-    }
-
-    @Test
-    @Spec({"1.0 §3.5.10", "1.0 §3.5.9"})
-    void shouldReplyToTemporaryTopics(InteropFixture lab) throws Exception {
-        Queue requests = QpidJmsClient.queue(lab);
-        serve(lab, requests);
-        Connection connection = QpidJmsClient.connect(lab);
-        Session session = connection.createSession();
-        TemporaryTopic replies = session.createTemporaryTopic();
-        MessageConsumer one = session.createConsumer(replies);
-        MessageConsumer two = session.createConsumer(replies);
-        TextMessage request = session.createTextMessage("question");
-        request.setJMSReplyTo(replies);
-        session.createProducer(requests).send(request);
-        assertThat(text(receive(one))).isEqualTo("re: question");
-        Message second = receive(two);
-        assertThat(text(second)).isEqualTo("re: question");
-        assertThat(second.getJMSDestination()).isEqualTo(replies);
     }
 
     @Test

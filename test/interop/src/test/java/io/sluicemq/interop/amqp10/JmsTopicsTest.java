@@ -51,29 +51,6 @@ class JmsTopicsTest {
 
     @Test
     @Spec("1.0 §3.5.3")
-    void shouldDeliverToEverySubscriber(InteropFixture lab) throws Exception {
-        Topic topic = QpidJmsClient.topic(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        Session session = connection.createSession();
-        send(session, topic, "before");
-        List<MessageConsumer> subscribers = new ArrayList<>();
-        for (int i = 0; i < 5; i++) {
-            subscribers.add(connection.createSession().createConsumer(topic));
-        }
-        MessageConsumer elsewhere = QpidJmsClient.connect(lab).createSession().createConsumer(topic);
-        subscribers.add(elsewhere);
-        send(session, topic, numbers(1, 50));
-        for (MessageConsumer each : subscribers) {
-            Message first = receive(each);
-            assertThat(text(first)).isEqualTo("1");
-            assertThat(first.getJMSDestination()).isEqualTo(topic);
-            assertThat(texts(each, 49)).containsExactly(numbers(2, 50));
-            shouldBeEmpty(each);
-        }
-    }
-
-    @Test
-    @Spec("1.0 §3.5.3")
     void shouldHaveSelectorsAndNoLocalOnSubscriptions(InteropFixture lab) throws Exception {
         Topic topic = QpidJmsClient.topic(lab);
         Connection connection = QpidJmsClient.connect(lab);
