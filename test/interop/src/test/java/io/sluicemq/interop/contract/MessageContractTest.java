@@ -115,7 +115,8 @@ class MessageContractTest {
         map.setBytes("bytes", BYTES);
         stream.writeBytes(BYTES);
         Message object = session.createObjectMessage(TEXT);
-        return List.of(session.createTextMessage(TEXT), bytes, map, stream, object, session.createMessage());
+        return List.of(session.createTextMessage(TEXT), bytes, map, stream, object, session.createMessage(),
+                session.createMapMessage(), session.createStreamMessage(), session.createObjectMessage());
     }
 
     private static void assertBodies(List<Message> messages) throws JMSException {
@@ -133,6 +134,9 @@ class MessageContractTest {
         assertThat(map.getBytes("bytes")).isEqualTo(BYTES);
         assertThat(stream.readObject()).isEqualTo(BYTES);
         assertThat(((ObjectMessage) messages.get(4)).getObject()).isEqualTo(TEXT);
+        assertThat(((MapMessage) messages.get(6)).getMapNames().hasMoreElements()).isFalse();
+        assertThat(messages.get(7)).isInstanceOf(StreamMessage.class);
+        assertThat(((ObjectMessage) messages.get(8)).getObject()).isNull();
     }
 
     /** Conversion may derive the expiration from a time to live. */

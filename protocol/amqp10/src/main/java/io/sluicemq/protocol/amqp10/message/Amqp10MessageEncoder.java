@@ -103,7 +103,7 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
         }
         header(delivery, priority, nowMillis);
         PortableToAmqp10Converter.writeBeforeBody(prefix, portable, message);
-        PortableMessage.Body.Data own = PortableToAmqp10Converter.writeBody(prefix, portable.body());
+        PortableMessage.Body.Data own = PortableToAmqp10Converter.writeBody(prefix, portable);
         head = NO_BYTES;
         headFrom = 0;
         headTo = 0;
@@ -118,7 +118,7 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
         Amqp10ValueWriter out = new Amqp10ValueWriter(message.sizeBytes() + OutputHold.MIN_BYTES / 8);
         PortableToAmqp10Converter.writeBeforeBody(out, portable, message);
         int bodyStart = out.length();
-        PortableToAmqp10Converter.writeBody(out, portable.body());
+        PortableToAmqp10Converter.writeBody(out, portable);
         return CONVERTED.share(message, out.bytes(), new ConvertedLayout(priority, bodyStart, out.length()));
     }
 

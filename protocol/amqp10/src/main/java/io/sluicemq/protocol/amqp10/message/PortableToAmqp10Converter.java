@@ -9,6 +9,7 @@ import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.Described;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.api.value.UnsignedLong;
+import io.sluicemq.protocol.common.conversion.JmsMessageType;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -22,6 +23,9 @@ final class PortableToAmqp10Converter {
 
     private static final Property[] PROPERTIES = Property.values();
     private static final byte[] NO_BYTES = {};
+
+    /** Qpid JMS cannot read an ObjectMessage whose body is empty. */
+    private static final byte[] SERIALIZED_NULL = {(byte) 0xAC, (byte) 0xED, 0, 5, 0x70};
 
     private PortableToAmqp10Converter() {}
 
@@ -127,8 +131,11 @@ final class PortableToAmqp10Converter {
     // ---- the body
 
     /** Writes the start of the body and returns the remaining bytes, which are shared with the original message. */
-    static Body.Data writeBody(Amqp10ValueWriter out, Body body) {
-        return switch (body) {
+    static Body.Data writeBody(Amqp10ValueWriter out, PortableMessage portable) {
+        return switch (portable.body()) {
+            case Body.Empty _ when isObject(portable) -> writeData(out, new Body.Data(SERIALIZED_NULL));
+            case Body.Data data when data.length() == 0 && isObject(portable) ->
+                writeData(out, new Body.Data(SERIALIZED_NULL));
             case Body.Data data -> writeData(out, data);
             case Body.Fields map -> {
                 out.section(MessageSectionCode.AMQP_VALUE).value(map.fields());
@@ -140,8 +147,16 @@ final class PortableToAmqp10Converter {
             }
             case Body.Encoded encoded when isBody(encoded.sections()) -> encoded.sections();
             case Body.Encoded encoded -> writeData(out, encoded.sections());
-            case Body.Empty ignored -> writeData(out, new Body.Data(NO_BYTES));
+            case Body.Empty _ when JmsMessageType.declaredBy(portable) == JmsMessageType.TEXT -> {
+                out.section(MessageSectionCode.AMQP_VALUE).octet(Amqp10TypeCode.NULL);
+                yield new Body.Data(NO_BYTES);
+            }
+            case Body.Empty _ -> writeData(out, new Body.Data(NO_BYTES));
         };
+    }
+
+    private static boolean isObject(PortableMessage portable) {
+        return JmsMessageType.declaredBy(portable) == JmsMessageType.OBJECT;
     }
 
     private static Body.Data writeData(Amqp10ValueWriter out, Body.Data data) {

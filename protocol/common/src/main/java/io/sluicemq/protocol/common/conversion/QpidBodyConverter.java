@@ -61,11 +61,21 @@ public final class QpidBodyConverter {
         return switch (message.body()) {
             case Body.Data data -> new Content(data, bytesType(message, type), false);
             case Body.Empty _ -> new Content(NOT_ENCODED.sections(), bytesType(message, type), false);
-            case Body.Fields map -> typed(QpidMapListCodec.encode(map.fields()), QPID_MAP, map.encoded(), type);
-            case Body.Elements list ->
-                typed(QpidJmsBodyCodec.encode(list.elements()), JMS_STREAM, list.encoded(), type);
+            case Body.Fields map -> {
+                byte[] exact = QpidMapListCodec.encode(map.fields());
+                yield exact == null && isAbsent(map.encoded())
+                        ? typed(QpidJmsBodyCodec.encode(map.fields()), JMS_MAP, map.encoded(), type)
+                        : typed(exact, QPID_MAP, map.encoded(), type);
+            }
+            case Body.Elements list -> typed(
+                    QpidJmsBodyCodec.encode(list.elements(), isAbsent(list.encoded())), JMS_STREAM, list.encoded(), type);
             case Body.Encoded encoded -> new Content(encoded.sections(), type, true);
         };
+    }
+
+    /** Without AMQP 1.0 sections to fall back on, an approximation is better than an empty body. */
+    private static boolean isAbsent(Body.Encoded original) {
+        return original.sections().length() == 0;
     }
 
     private static Content typed(

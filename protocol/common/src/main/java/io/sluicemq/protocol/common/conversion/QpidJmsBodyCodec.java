@@ -122,13 +122,34 @@ public final class QpidJmsBodyCodec {
 
     /** Encodes a stream message; returns null if a value cannot be represented. */
     public static byte @Nullable [] encode(List<?> list) {
+        return encode(list, false);
+    }
+
+    /** @param approximate whether a value that cannot be represented becomes the UTF-8 bytes of its text */
+    static byte @Nullable [] encode(List<?> list, boolean approximate) {
         ByteArrayBuilder out = new ByteArrayBuilder();
         for (Object value : list) {
-            if (!put(out, value)) {
+            if (!put(out, value) && !(approximate && put(out, textOf(value)))) {
                 return null;
             }
         }
         return out.toByteArray();
+    }
+
+    /** Encodes a map message. A value that cannot be represented becomes the UTF-8 bytes of its text. */
+    static byte[] encode(Map<?, ?> map) {
+        ByteArrayBuilder out = new ByteArrayBuilder().number(map.size(), Integer.BYTES);
+        map.forEach((name, value) -> {
+            out.octets(String.valueOf(name).replace('\0', ' ').getBytes(StandardCharsets.UTF_8)).octet(0);
+            if (!put(out, value)) {
+                put(out, textOf(value));
+            }
+        });
+        return out.toByteArray();
+    }
+
+    private static Binary textOf(@Nullable Object value) {
+        return new Binary(String.valueOf(value).getBytes(StandardCharsets.UTF_8));
     }
 
     private static boolean put(ByteArrayBuilder out, @Nullable Object value) {

@@ -12,6 +12,8 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
 import java.util.zip.InflaterInputStream;
 
 /** Converts message content, which is needed only between OpenWire and another protocol. */
@@ -26,7 +28,11 @@ final class OpenWireBodies {
     /** @throws OpenWireFormatException if the content is malformed or too large to decode */
     static Body decode(JmsMessageType type, byte[] stored, boolean compressed) {
         if (stored.length == 0) {
-            return new Body.Empty();
+            return switch (type) {
+                case MAP -> new Body.Fields(Map.of(), new Body.Encoded(EMPTY));
+                case STREAM -> new Body.Elements(List.of(), new Body.Encoded(EMPTY));
+                default -> new Body.Empty();
+            };
         }
         byte[] content = compressed ? inflate(stored, type == JmsMessageType.BYTES ? Integer.BYTES : 0) : stored;
         OpenWireReader in = new OpenWireReader(content, 0);
