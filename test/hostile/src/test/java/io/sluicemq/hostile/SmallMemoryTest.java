@@ -297,7 +297,8 @@ class SmallMemoryTest {
             write(out, new PacketWriter().begin(PacketType.CREATE_SESSION, 1).string("s").int64(10).int32(136)
                     .nullableString("guest").nullableString("guest").int32(1 << 16).bool(false).bool(true).bool(true)
                     .int32(-1).nulls(2));
-            write(out, new PacketWriter().begin(PacketType.SEND_LARGE, 10).int64(0).nullableSimpleString("q").nulls(21));
+            write(out,
+                    new PacketWriter().begin(PacketType.SEND_LARGE, 10).int64(0).nullableSimpleString("q").nulls(21));
             for (int left = 800; left >= 0; left--) {
                 PacketWriter chunk = new PacketWriter().begin(PacketType.SEND_CONTINUATION, 10).int32(1 << 16)
                         .nulls(1 << 16).bool(left > 0);

@@ -70,7 +70,8 @@ final class OutgoingTransfers {
         }
     }
 
-    private void hold(UnackedDeliveries<Delivery, Amqp010Subscription> in, long id, Delivery delivery, Amqp010Subscription owner) {
+    private void hold(UnackedDeliveries<Delivery, Amqp010Subscription> in, long id, Delivery delivery,
+            Amqp010Subscription owner) {
         delivery.releaseMessage();
         if (owner.requiresAccept()) {
             in.add(id, delivery, owner);

@@ -41,7 +41,8 @@ final class SubscriptionCommands {
             session.fail(id, ExecutionError.INVALID_ARGUMENT, String.valueOf(e.getMessage()));
             return;
         }
-        Amqp010Subscription subscription = new Amqp010Subscription(session, outgoing, spec, !command.choice("accept-mode"));
+        Amqp010Subscription subscription =
+                new Amqp010Subscription(session, outgoing, spec, !command.choice("accept-mode"));
         if (subscriptions.putIfAbsent(spec.tag(), subscription) == null) {
             subscription.subscribe(spec, session.request(id, _ -> session.complete(id)));
         } else {

@@ -115,10 +115,10 @@ final class OpenWireDestinations {
                     } else
                 if (!owned.contains(toBroker(destination).name())) {
                     resolver.createTemporary(
-                    destination.topic()
-                            ? new JmsDestination(signed(destination.name()), true, true)
-                            : toBroker(destination),
-                    steps.then(owned::add));
+                            destination.topic()
+                                    ? new JmsDestination(signed(destination.name()), true, true)
+                                    : toBroker(destination),
+                            steps.then(owned::add));
                 }
     }
 

@@ -10,16 +10,16 @@ import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddConsumer;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddProducer;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddSession;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.ChangeDestination;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.UndecodedCommand;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.ControlTransaction;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.PullMessage;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.RemoveResource;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SendMessage;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SetPrefetch;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.ControlTransaction;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.RemoveSubscription;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SendMessage;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SetPrefetch;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.UndecodedCommand;
 import io.sluicemq.protocol.openwire.codec.OpenWireType;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -91,7 +91,8 @@ final class OpenWireDispatcher implements CommandQueue.Handler<CommandEnvelope> 
         switch (request.command()) {
             case SendMessage send -> send(request, send);
             case AcknowledgeMessages ack -> acknowledge(request, ack);
-            case ControlTransaction command -> backlog.afterSends(command.key(), () -> transactions.process(request, command));
+            case ControlTransaction command ->
+                backlog.afterSends(command.key(), () -> transactions.process(request, command));
             case PullMessage pull -> control(request, pull.consumer(), consumer -> consumer.pull(pull.timeoutMillis()));
             case SetPrefetch change -> control(request, change.consumer(), each -> each.setPrefetch(change.prefetch()));
             case RemoveResource remove when remove.type() == OpenWireType.CONNECTION_ID ->

@@ -119,7 +119,8 @@ final class OpenWireInput implements BodyAssembler.Listener {
         OpenWireHeader header = new OpenWireHeader(bytes);
         SendMessage send = new SendMessage(header, content, (long) contentBytes + header.propertiesBytes(), refusal);
         connection.onRequest(
-                new CommandEnvelope(header.commandId(), header.responseRequired(), bytes.length + content.length, send));
+                new CommandEnvelope(header.commandId(), header.responseRequired(), bytes.length + content.length,
+                        send));
     }
 
     void release() {

@@ -11,9 +11,9 @@ import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.connection.ParkedPublishLimiter;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
 import io.sluicemq.protocol.common.connection.ReadPauseTracker;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SendMessage;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
@@ -158,7 +158,8 @@ final class OpenWireProducer extends ParkingProducer {
     }
 
     /** The queues of a composite destination share one message, so they are admitted together. */
-    private void publishAll(CommandEnvelope request, SendMessage send, List<PublishDestination> targets, long delayMillis) {
+    private void publishAll(CommandEnvelope request, SendMessage send, List<PublishDestination> targets,
+            long delayMillis) {
         OpenWireHeader header = send.header();
         TransactionKey transaction = header.transaction();
         transacted = transaction != null;

@@ -12,8 +12,8 @@ import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.CodePoint;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddConsumer;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.ControlTransaction;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionStep;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.XaKey;
 import io.sluicemq.protocol.openwire.codec.OpenWireDecoder;
@@ -103,7 +103,8 @@ class OpenWireCodecTest {
         info.setPriority((byte) -5);
 
         assertThat(OpenWireDecoder.decode(marshal(info), false).command()).isEqualTo(new AddConsumer(
-                new SessionMemberId(2, 3), false, new JmsDestination("q", false, false), 7, "a = 1", "s", false, true, -5));
+                new SessionMemberId(2, 3), false, new JmsDestination("q", false, false), 7, "a = 1", "s", false, true,
+                -5));
     }
 
     @Test
@@ -129,7 +130,8 @@ class OpenWireCodecTest {
                 OpenWireFrames.integerResponse(1, 2),
                 OpenWireFrames.exceptionResponse(1, "java.lang.SecurityException", "é"),
                 OpenWireFrames.connectionError("jakarta.jms.JMSException", "text"),
-                OpenWireFrames.producerAck(new OpenWireWriter().producerId("c", new SessionMemberId(1, 2)).toBytes(), 3),
+                OpenWireFrames.producerAck(new OpenWireWriter().producerId("c", new SessionMemberId(1, 2)).toBytes(),
+                        3),
                 OpenWireFrames.closeConsumer(consumer),
                 OpenWireFrames.emptyDispatch(consumer),
                 OpenWireFrames.advisory(consumer, topic, 1, 2, topic, true))) {

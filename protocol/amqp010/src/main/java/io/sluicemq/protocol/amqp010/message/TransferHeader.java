@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.Message;
 import io.sluicemq.protocol.amqp010.codec.EncodedMap;
-import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
 import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
+import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
 import io.sluicemq.protocol.amqp010.codec.StructBuilder;
 import io.sluicemq.protocol.amqp010.codec.StructType;
 import java.nio.ByteBuffer;
@@ -32,8 +32,10 @@ public record TransferHeader(byte[] bytes, EncodedStruct delivery, EncodedStruct
     /** The specification counts seconds and Qpid JMS milliseconds. This is the year 5138 or 1973 respectively. */
     private static final long MIN_EPOCH_MILLIS = 100_000_000_000L;
 
-    private static final EncodedStruct NO_DELIVERY = new EncodedStruct(StructType.DELIVERY_PROPERTIES, new byte[0], 0, 0);
-    private static final EncodedStruct NO_PROPERTIES = new EncodedStruct(StructType.MESSAGE_PROPERTIES, new byte[0], 0, 0);
+    private static final EncodedStruct NO_DELIVERY =
+            new EncodedStruct(StructType.DELIVERY_PROPERTIES, new byte[0], 0, 0);
+    private static final EncodedStruct NO_PROPERTIES =
+            new EncodedStruct(StructType.MESSAGE_PROPERTIES, new byte[0], 0, 0);
 
     /** Locates the structs, or throws {@link MalformedInputException}. */
     public static TransferHeader of(byte[] bytes) {

@@ -68,7 +68,8 @@ public final class QpidBodyConverter {
                         : typed(exact, QPID_MAP, map.encoded(), type);
             }
             case Body.Elements list -> typed(
-                    QpidJmsBodyCodec.encode(list.elements(), isAbsent(list.encoded())), JMS_STREAM, list.encoded(), type);
+                    QpidJmsBodyCodec.encode(list.elements(), isAbsent(list.encoded())), JMS_STREAM, list.encoded(),
+                    type);
             case Body.Encoded encoded -> new Content(encoded.sections(), type, true);
         };
     }

@@ -47,7 +47,8 @@ public sealed interface OpenWireCommand {
 
     record AddSession(long session) implements OpenWireCommand {}
 
-    record AddProducer(SessionMemberId id, @Nullable JmsDestination destination, int windowBytes) implements OpenWireCommand {}
+    record AddProducer(SessionMemberId id, @Nullable JmsDestination destination, int windowBytes)
+            implements OpenWireCommand {}
 
     record AddConsumer(
             SessionMemberId id,

@@ -2,9 +2,9 @@ package io.sluicemq.protocol.openwire.codec;
 
 import io.sluicemq.api.XaId;
 import io.sluicemq.protocol.common.address.JmsDestination;
-import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.LocalKey;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.MessageRef;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.XaKey;
 import java.util.Arrays;
