@@ -162,7 +162,7 @@ limits:
   # Heartbeat interval proposed to clients, which may override it; 0 proposes none. A peer that is silent for
   # two intervals is disconnected. For AMQP 1.0 this is the idle timeout.
   #heartbeat: 60s
-  # Maximum size of a message body.
+  # Maximum size of a message body. The broker lowers it to 45% of the heap, or 25% for Core.
   #max-message-size: 128MiB
   # Maximum total size of the messages published in one transaction. A larger one fails at commit.
   #max-transaction-size: 1GiB
