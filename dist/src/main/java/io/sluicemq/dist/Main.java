@@ -65,7 +65,7 @@ public final class Main implements Runnable {
             "serve", "user", "status", "get", "describe", "top", "why", "declare", "delete", "send",
             "receive", "browse", "purge", "move", "retry", "pause", "resume", "close", "limit", "link", "xa", "cluster",
             "reload",
-            "bench", "config", "backup", "journal", "aot-cache", "completion", "help", "version");
+            "bench", "config", "import", "backup", "journal", "aot-cache", "completion", "help", "version");
 
     /** Commands that need all other commands loaded. */
     private static final Set<String> NEED_ALL_COMMANDS = Set.of("completion", "help");
@@ -150,6 +150,7 @@ public final class Main implements Runnable {
             case "reload" -> new ReloadCommand();
             case "bench" -> new BenchCommand();
             case "config" -> new ConfigCommand();
+            case "import" -> new ImportCommand();
             case "backup" -> new BackupCommand();
             case "journal" -> new JournalCommand();
             case "aot-cache" -> new AotCacheCommand();

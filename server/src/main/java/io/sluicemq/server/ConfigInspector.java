@@ -6,7 +6,10 @@ import io.sluicemq.server.config.ConfigKeyExplainer;
 import io.sluicemq.server.config.ConfigSchemaWriter;
 import io.sluicemq.server.config.EffectiveConfigWriter;
 import io.sluicemq.server.config.ServerConfigKeys;
+import io.sluicemq.server.config.YamlConfigReader;
 import java.io.PrintWriter;
+import java.util.ArrayList;
+import java.util.List;
 
 /** Implements {@code sluicemq config}: inspects a configuration without starting a broker. */
 public final class ConfigInspector {
@@ -20,6 +23,18 @@ public final class ConfigInspector {
         return read(options, err, loaded -> out.println(options.config() == null
                 ? "No --config file given; the defaults, with command-line and environment overrides, are valid."
                 : options.config() + " is valid."));
+    }
+
+    /** Returns the errors that {@link #check} would report for a file with this text. */
+    public static List<ConfigProblem> problemsOf(String yaml) {
+        List<ConfigProblem> problems = new ArrayList<>();
+        try {
+            new ReloadableConfig(null, StandaloneServer.OPTIONS, List.of())
+                    .load(YamlConfigReader.read(yaml, "the configuration", ServerConfigKeys.ROOT, problems), problems);
+            return List.of();
+        } catch (ConfigException e) {
+            return e.problems();
+        }
     }
 
     /** Prints the effective configuration. Returns the same exit codes as {@link #check}. */

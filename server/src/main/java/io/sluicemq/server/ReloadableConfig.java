@@ -78,6 +78,11 @@ record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride>
         ConfigValues settings = file == null
                 ? new ConfigValues(ServerConfigKeys.ROOT, location)
                 : YamlConfigReader.read(file, ServerConfigKeys.ROOT, problems);
+        return load(settings, problems);
+    }
+
+    /** Applies the overrides to settings that were read with {@code problems}, and validates the result. */
+    LoadedConfig load(ConfigValues settings, List<ConfigProblem> problems) throws ConfigException {
         for (ConfigOverride override : overrides) {
             override.apply(settings, problems);
         }
