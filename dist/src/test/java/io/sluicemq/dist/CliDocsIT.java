@@ -33,7 +33,7 @@ class CliDocsIT {
     /** Local commands, which are documented on other pages. */
     private static final Set<String> ELSEWHERE =
             Set.of("serve", "reload", "cluster", "backup", "journal", "config", "aot-cache", "bench", "user", "help",
-                    "version");
+                    "version", "import");
 
     private static final String FUNCTION = """
             sluicemq() {

@@ -29,6 +29,19 @@ class MainTest {
     }
 
     @Test
+    void shouldImportToStandardOutputAndReportOnStandardError(@TempDir Path directory) throws Exception {
+        Path file = Files.writeString(directory.resolve("broker.xml"), "<core>\n<diverts>");
+        assertThat(run("import", file.toString())).isEqualTo(2);
+        assertThat(err.toString()).startsWith(file + ":2: error: invalid XML");
+        assertThat(out.toString()).isEmpty();
+
+        Files.writeString(file, "<core><min-disk-free>1G</min-disk-free>\n<novelty/></core>");
+        assertThat(run("import", file.toString())).isZero();
+        assertThat(out.toString()).contains("disk-free-limit: 1GiB").doesNotContain("novelty");
+        assertThat(err.toString()).contains(file + ":2: unsupported: core/novelty");
+    }
+
+    @Test
     void shouldReportUsageErrorInTwoLines() {
         assertThat(run("--nonsense")).isEqualTo(2);
         assertThat(err.toString().lines())

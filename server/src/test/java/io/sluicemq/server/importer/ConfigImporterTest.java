@@ -1,0 +1,159 @@
+package io.sluicemq.server.importer;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Parsing, reporting and merging, which all formats share. */
+class ConfigImporterTest extends ImportFixture {
+
+    private static final String LIMIT = "<address-setting match='a'><max-size-bytes>%s</max-size-bytes></address-setting>";
+
+    @Test
+    void shouldReportEveryUnreadElementAttributeAndParameterWithItsLine() throws IOException {
+        convert("broker.xml", """
+                <core>
+                  <acceptor
+                      name="main"
+                      color="red"
+                      >tcp://0.0.0.0:61616?flavor=secret</acceptor>
+                  <address-setting match="a">stray text</address-setting>
+                  <address-setting match="b">
+                    <max-size-byte>1</max-size-byte>
+                    <max-size-bytes unit="kB">1</max-size-bytes>
+                  </address-setting>
+                  <novelty><inner/></novelty>
+                </core>
+                """);
+
+        assertReported("broker.xml:2: unsupported: acceptor[main]/flavor", "broker.xml:4: unsupported: acceptor[main]/color",
+                "broker.xml:6: unsupported: address-setting[a]",
+                "broker.xml:8: unsupported: address-setting[b]/max-size-byte: not a known setting; did you mean"
+                        + " 'max-size-bytes'?",
+                "broker.xml:9: unsupported: address-setting[b]/unit", "broker.xml:11: unsupported: core/novelty");
+        assertThat(report()).noneMatch(line -> line.contains("secret"));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
+            <core>~<acceptors>~</core>                                   | f:3: error: invalid XML
+            <core/>~<core>~<a b=c/></core>                               | f:3: error: invalid XML
+            <core/>~text                                                 | f:2: error: invalid XML
+            ``                                                           | f:1: error: invalid XML
+            <project><version>1</version></project>                      | f:1: error: expected a configuration of
+            {"name": "package"}                                          | f:1: error: expected a configuration of
+            {"users": [~{"name" "x"}]}                                   | f:2: error: invalid JSON
+            {"users": [~                                                 | f:2: error: invalid JSON
+            {"queues": []}~{}                                            | f:2: error: invalid JSON
+            {"queues": [~{"durable": true}]}                             | f:2: error: queues: expected 'name'
+            <core>~<global-max-size>big</global-max-size></core>         | f:2: error: core/global-max-size: expected a size
+            <core>~<min-disk-free>99999999999T</min-disk-free></core>    | f:2: error: core/min-disk-free: expected a size
+            ~<acceptor name="a">61616</acceptor>                         | f:2: error: acceptor[a]: expected a URI
+            <core>~<xi:include href="f"/></core>                         | f:2: error: core/include: expected a file
+            """)
+    void shouldRejectMalformedInputWithItsLine(String text, String error) throws IOException {
+        convert("f", text.replace('~', '\n'));
+
+        assertFailed(error);
+    }
+
+    @Test
+    void shouldRejectAMissingFile() {
+        result = ConfigImporter.convert(List.of(directory.resolve("absent.xml")));
+
+        assertThat(report()).containsExactly("absent.xml: error: no such file");
+    }
+
+    @Test
+    void shouldNeverResolveExternalEntitiesOrDtds() throws IOException {
+        Path entity = Files.writeString(directory.resolve("entity"), "4096");
+        Path dtd = Files.writeString(directory.resolve("dtd"), "<!ENTITY size '4096'>");
+
+        for (String doctype : List.of("[<!ENTITY size SYSTEM '" + entity.toUri() + "'>]", "SYSTEM '" + dtd.toUri() + "'",
+                "[<!ENTITY % all SYSTEM '" + dtd.toUri() + "'> %all;]")) {
+            convert("f", "<!DOCTYPE address-setting " + doctype + ">\n" + LIMIT.formatted("&size;"));
+            assertFailed("f:");
+        }
+
+        convert("f", "<!DOCTYPE address-setting SYSTEM 'http://127.0.0.1:1/dtd'>" + LIMIT.formatted("1"));
+        assertOutput("address-settings: [{match: a, max-size-bytes: 1}]");
+    }
+
+    @Test
+    void shouldLimitEntityExpansion() throws IOException {
+        StringBuilder entities = new StringBuilder("<!ENTITY e0 'x'>");
+        for (int i = 1; i < 10; i++) {
+            entities.append("<!ENTITY e" + i + " '" + ("&e" + (i - 1) + ";").repeat(10) + "'>");
+        }
+        convert("f", "<!DOCTYPE core [" + entities + "]><core>&e9;</core>");
+
+        assertFailed("f:1: error: invalid XML");
+    }
+
+    @Test
+    void shouldResolvePlaceholdersFromPropertiesAndDefaults() throws IOException {
+        convert("broker.xml", """
+                <acceptor name="a">tcp://${host:localhost}:${port:1}</acceptor>
+                <acceptor name="b">tcp://${unknown}:2</acceptor>
+                <acceptor name="c">tcp://${loop}:3</acceptor>
+                """, "site.properties", "port=${base}6\nbase=6161\nloop=${loop}");
+
+        assertOutput("listeners: {a: {host: localhost, port: 61616}}");
+        assertReported("broker.xml:1: approximated: acceptor[a]: uses the default of the property host",
+                "broker.xml:2: unsupported: acceptor[b]: the property unknown has no value",
+                "broker.xml:3: unsupported: acceptor[c]: the property loop has no value");
+    }
+
+    @Test
+    void shouldFollowOnlyLocalIncludes() throws IOException {
+        Files.writeString(directory.resolve("part.xml"),
+                "<address-settings>\n" + LIMIT.formatted("2K") + "\n<odd/></address-settings>");
+        convert("broker.xml", """
+                <core xmlns:xi="http://www.w3.org/2001/XInclude">
+                  <xi:include href="part.xml"/>
+                  <xi:include href="http://127.0.0.1:1/part.xml"/>
+                  <xi:include href="part.xml" parse="text"/>
+                </core>
+                """);
+
+        assertOutput("address-settings: [{match: a, max-size-bytes: 2KiB}]");
+        assertReported("broker.xml:3: unsupported", "broker.xml:4: unsupported", "part.xml:3: unsupported");
+    }
+
+    @Test
+    void shouldKeepTheFirstOfTwoValuesAndCommentOutWhatTheReaderRejects() throws IOException {
+        convert("one.xml", LIMIT.formatted("1"), "two.xml", LIMIT.formatted("2") + """
+
+                <address-setting match="b"><address-full-policy>DROP</address-full-policy></address-setting>
+                <queue name="q"><selector string="a ==== 1"/></queue>
+                """);
+
+        assertOutput("""
+                address-settings: [{match: a, max-size-bytes: 1}, {match: b}]
+                declarations: [{virtual-host: /}]
+                """);
+        assertThat(result.yaml()).contains("#     address-full-policy: drop");
+        assertReported("two.xml:1: unsupported: address-setting[a]/max-size-bytes: 'max-size-bytes' is already set",
+                "two.xml:2: unsupported: address-setting[b]/address-full-policy: commented out",
+                "two.xml:3: unsupported: queue[q]: commented out");
+    }
+
+    @Test
+    void shouldQuoteNamesAndKeepTheTypesOfArguments() throws IOException {
+        convert("definitions.json", """
+                {"queues": [{"name": "a: \\"b\\" #é😀\\\\", "arguments": {"n": 5, "s": "5", "t": "true", "l": ["null", 1.5]}}]}
+                """);
+
+        assertOutput("""
+                declarations:
+                  - virtual-host: /
+                    queues: [{name: 'a: "b" #é😀\\', arguments: {n: 5, s: "5", t: "true", l: ["null", 1.5]}}]
+                """);
+    }
+}
