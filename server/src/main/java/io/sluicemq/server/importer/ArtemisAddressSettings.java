@@ -59,33 +59,16 @@ final class ArtemisAddressSettings {
 
     void translate() {
         for (Setting setting : settings) {
-            setting.node.translate(node -> {
-                translate(setting, setting.pattern);
-                // Artemis matches the address, but SluiceMQ the name of each queue.
-                queuesByAddress.forEach((address, queues) -> {
-                    if (ImportedConfig.covers(withoutPrefix(setting.pattern), address)) {
-                        queues.stream().filter(queue -> !ImportedConfig.covers(withoutPrefix(setting.pattern), queue))
-                                .forEach(queue -> inherit(setting, address, queue));
-                    }
-                });
-            });
+            setting.node.translate(node -> translate(node, setting.pattern));
+            String names = withoutPrefix(setting.pattern);
+            queuesByAddress.forEach((address, queues) -> queues.stream()
+                    .filter(queue -> ImportedConfig.covers(names, queue) && !ImportedConfig.covers(names, address))
+                    .forEach(queue -> setting.node.approximated(
+                            "also applies to the queue " + queue + ", because names of queues are matched too")));
         }
     }
 
-    /** Gives a queue the keys for which this setting is the most specific match of the queue's address. */
-    private void inherit(Setting setting, String address, String queue) {
-        OutputNode entry = config.addressSettings(ImportedConfig.pattern(setting.node, queue));
-        ((Map<?, ?>) config.addressSettings(setting.pattern).content()).forEach((key, value) -> {
-            if (!entry.has(key.toString()) && effective(address, key.toString())
-                    .map(winner -> winner.parent().equals(setting.node)).orElse(true)) {
-                entry.option(key.toString(), value, setting.node);
-            }
-        });
-        setting.node.approximated("repeated for the queue " + queue + ", because settings match the names of queues");
-    }
-
-    private void translate(Setting setting, String pattern) {
-        SourceNode node = setting.node;
+    private void translate(SourceNode node, String pattern) {
         OutputNode entry = config.addressSettings(pattern);
         SettingMapping.apply(table, node, entry);
         node.find(DEAD_LETTERS).filter(target -> entry.has(DEAD_LETTERS)

@@ -63,8 +63,8 @@ final class ArtemisLinkTranslator {
             String name = reference.find("connector-name").orElse(reference).text();
             SourceNode connector = connectors.get(name);
             if (connector == null) {
-                reference.approximated("the connector is not defined, so its name is used as the host name");
-                link.urls.add("amqp://" + name.replaceAll("[^A-Za-z0-9.-]", "-") + ":61616");
+                reference.approximated("the connector is not defined, so the URL is a placeholder; replace it");
+                link.urls.add("amqp://" + name.replaceAll("[^A-Za-z0-9.-]", "-") + ".invalid:61616");
                 continue;
             }
             SourceUri uri = ArtemisTranslator.transport(connector);

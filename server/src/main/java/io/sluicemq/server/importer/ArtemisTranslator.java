@@ -6,6 +6,7 @@ import io.sluicemq.server.importer.ImportNote.Kind;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -55,7 +56,7 @@ final class ArtemisTranslator {
     private final ImportedConfig config;
     private final List<SourceNode> scopes = new ArrayList<>();
     /** The names of the queues of each address. */
-    private final Map<String, List<String>> queuesByAddress = new HashMap<>();
+    private final Map<String, List<String>> queuesByAddress = new LinkedHashMap<>();
 
     private String delimiter = ".";
     private String anyWords = "#";
@@ -104,9 +105,22 @@ final class ArtemisTranslator {
         each("addresses", "address", this::address);
         each("security-settings", "security-setting", this::securitySetting);
         ArtemisAddressSettings settings = new ArtemisAddressSettings(config, queuesByAddress);
-        each("address-settings", "address-setting", setting -> settings.add(setting, patterns(setting.get("match"))));
+        each("address-settings", "address-setting", setting -> {
+            if (!isManagement(setting)) {
+                settings.add(setting, patterns(setting.get("match")));
+            }
+        });
         settings.translate();
         new ArtemisLinkTranslator(config, this, settings).translate();
+    }
+
+    /** Skips a setting for the management address, which the default broker.xml has. */
+    private static boolean isManagement(SourceNode setting) {
+        boolean management = setting.get("match").text().matches("(activemq|(jms\\.queue\\.)?hornetq)\\.management.*");
+        if (management) {
+            setting.skip(Kind.NOT_NEEDED, "SluiceMQ has no management address");
+        }
+        return management;
     }
 
     /** Translates a match. HornetQ's {@code jms.#} becomes one pattern for queues and one for topics. */
@@ -206,9 +220,12 @@ final class ArtemisTranslator {
             config.queue(queue);
         } else {
             config.address(address).at("queues").append(name, queue.put("routing-type", routingType));
-            if (routingType.equals("multicast") && name.contains(".") && !name.startsWith(address)) {
-                source.approximated("a JMS durable subscriber does not use this queue; if it is one, declare it under"
-                        + " 'subscriptions'");
+            if (routingType.equals("anycast")) {
+                source.approximated("only Core producers reach the queue through its address; others must name the queue");
+            } else if (source.has("address")) {
+                source.approximated("the queue subscribes to its address, so producers must send to that as a topic");
+            } else if (name.contains(".")) {
+                source.approximated("if this is a JMS durable subscription, declare it under 'subscriptions' instead");
             }
         }
         queuesByAddress.computeIfAbsent(address, key -> new ArrayList<>()).add(name);
@@ -236,6 +253,9 @@ final class ArtemisTranslator {
         Map<String, Set<String>> roles = new HashMap<>();
         List<String> patterns;
         try {
+            if (isManagement(setting)) {
+                return;
+            }
             patterns = patterns(setting.get("match"));
         } catch (RejectedSettingException e) {
             config.access.unknownRestriction(setting);

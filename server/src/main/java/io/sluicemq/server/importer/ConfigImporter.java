@@ -47,7 +47,7 @@ public final class ConfigImporter {
         }
         translate(files, config);
         for (SourceFile file : files) {
-            if (file.format() != Format.PROPERTIES && file.root().peek().stream().noneMatch(SourceNode::isSelected)) {
+            if (file.format() != Format.PROPERTIES && !isRecognized(file)) {
                 file.root().note(Kind.ERROR, "expected a configuration of Artemis, HornetQ, ActiveMQ or Qpid, or"
                         + " RabbitMQ definitions");
             }
@@ -62,6 +62,12 @@ public final class ConfigImporter {
         return errors.isEmpty() ? new Result(yaml, notes.stream().distinct().toList()) : new Result("", errors);
     }
 
+    /** An excerpt may consist only of settings that are known but not imported. */
+    private static boolean isRecognized(SourceFile file) {
+        return file.root().peek().stream().anyMatch(node -> node.isSelected() || (file.format() == Format.XML
+                && SkippedSettingReasons.of(node.name(), node.location(), "").isPresent()));
+    }
+
     private static List<SourceNode> roots(List<SourceFile> files, Format format) {
         return files.stream().filter(file -> file.format() == format).map(SourceFile::root).toList();
     }
@@ -72,7 +78,7 @@ public final class ConfigImporter {
         List<SourceNode> qpid = new ArrayList<>();
         for (SourceNode root : roots(files, Format.XML)) {
             config.virtualHost(ImportedConfig.DEFAULT_HOST);
-            (QpidTranslator.recognizes(root) ? qpid : ActiveMqTranslator.recognizes(root) ? activeMq : artemis)
+            (ActiveMqTranslator.recognizes(root) ? activeMq : QpidTranslator.recognizes(root) ? qpid : artemis)
                     .add(root);
         }
         new ArtemisTranslator(config, artemis).translate();

@@ -113,6 +113,7 @@ final class ImportedConfig {
     /** Returns valid YAML. Whatever the configuration reader rejects is commented out and reported. */
     String toYaml(List<ImportNote> report) {
         access.addUsers(this);
+        root.at("address-settings").removeBareElements();
         if (!virtualHosts.isEmpty() && !virtualHosts.equals(Set.of(DEFAULT_HOST))) {
             root.put("virtual-hosts", virtualHosts);
         }

@@ -3,7 +3,6 @@ package io.sluicemq.server.importer;
 import io.sluicemq.server.importer.ImportNote.Kind;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -137,8 +136,9 @@ final class OutputNode {
         return members;
     }
 
-    void sort(Comparator<OutputNode> order) {
-        children.sort(order);
+    /** Removes the list elements that have only their identity. */
+    void removeBareElements() {
+        children.removeIf(element -> element.children.size() == 1);
     }
 
     /** Comments out the nearest separable node and reports it. Returns false if there is none. */

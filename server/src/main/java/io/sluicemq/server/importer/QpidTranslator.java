@@ -38,6 +38,7 @@ final class QpidTranslator {
     void translate() {
         files.stream().flatMap(SourceNode::tree).filter(node -> RULES.contains(node.name())).toList()
                 .forEach(rule -> rule.translate(this::rule));
+        // Looking for the rule makes the report suggest it for a misspelt one.
         files.stream().flatMap(file -> file.search("topic").stream()).forEach(topic -> topic.find(RULES.getFirst()));
         // The first matching topic wins in SluiceMQ.
         topics.sort(Comparator.comparing(QpidTranslator::key, ImportedConfig::bySpecificity));

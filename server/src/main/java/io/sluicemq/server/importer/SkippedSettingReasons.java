@@ -17,11 +17,12 @@ final class SkippedSettingReasons {
     /** The first row whose expression matches the whole name applies. */
     private static final List<Row> ROWS = List.of(
             row("journal-retention.*", UNSUPPORTED, "consumed messages are not retained"),
-            row("(journal|bindings|paging|large-messages)-directory|dataDirectory|persistenceAdapter", NOT_NEEDED,
+            row("(journal|bindings|paging|large-messages)-directory|dataDirectory|persistence(Adapter|Factory)", NOT_NEEDED,
                     "SluiceMQ has its own store; set 'data' to a new directory. Stored messages are not imported"),
             row("journal-.*|create-(bindings|journal)-dir|page-(size-bytes|sync-timeout|max-cache-size)"
                     + "|(max-read|prefetch)-page-.*|.*[Cc]ursor.*|pending(Queue|Subscriber|DurableSubscriber)Policy"
-                    + "|max(Browse)?PageSize|tempUsage|amqpMinLargeMessageSize|optimizedDispatch|useCache", NOT_NEEDED,
+                    + "|max(Browse)?PageSize|tempUsage|amqpMinLargeMessageSize|optimizedDispatch|useCache"
+                    + "|max-redelivery-records", NOT_NEEDED,
                     "tunes the storage of the source broker"),
             row(".*thread-pool.*|critical-analyzer.*|.*-scan-period|expireMessagesPeriod|tcp[A-Z-].*|use-?(?i:epoll|nio)"
                     + "|useKQueue|batch-?(?i:delay)|direct-?(?i:deliver)|amqp(Low)?Credits|graceful-shutdown-.*"
@@ -30,6 +31,9 @@ final class SkippedSettingReasons {
             row("name|id|brokerName|brokerId|description|metadata|(rabbit|rabbitmq|product)_(version|name)"
                     + "|rabbitmq_definition_format|original_vhost_name|explanation", NOT_NEEDED,
                     "describes the source broker"),
+            row("DOCTYPE", UNSUPPORTED, "the DTD is not read, so its entities and default values are missing"),
+            row("default_queue_type", NOT_NEEDED, "imported queues keep their type; others are classic by default"),
+            row("federation-upstream(-set)?", UNSUPPORTED, "no imported upstream and declared name match the policy"),
             row("global_parameters", NOT_NEEDED, "SluiceMQ has no global parameters"),
             row("(any|multi)castPrefix", NOT_NEEDED,
                     "queue://, topic://, jms.queue. and jms.topic. are always recognized; other prefixes are not"),
@@ -39,6 +43,10 @@ final class SkippedSettingReasons {
             row("(initial-|re)connect-attempts|retry-interval(-multiplier)?|(src-|dest-)?reconnect-delay", NOT_NEEDED,
                     "a link always reconnects, with a delay that grows to max-retry-interval"),
             row("entry|entries", NOT_NEEDED, "SluiceMQ has no JNDI server; clients name their destinations"),
+            row("schedulerSupport", NOT_NEEDED, "delayed delivery is always available"),
+            row("default-(address|queue)-routing-type", UNSUPPORTED, "the client says whether a name is a queue or a topic"),
+            row("page-limit-messages|global-max-messages", UNSUPPORTED,
+                    "use page-limit-bytes, or max-size-messages in virtual-host-limits"),
             row("connection-factory", UNSUPPORTED, "a client setting; set it on the application's connection factory."
                     + " The broker honors the client's producer-window-size and consumer-window-size"),
             row("persistence-enabled|persistent", NOT_NEEDED, "persistent messages are always stored on disk"),

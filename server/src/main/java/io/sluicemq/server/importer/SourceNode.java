@@ -324,7 +324,7 @@ final class SourceNode {
     }
 
     private String identifier() {
-        return parent == null || array
+        return parent == null || array || name.equals("core") // its name is the broker's
                 ? ""
                 : children.stream().filter(child -> child.value != null && IDENTIFIERS.contains(child.name))
                         .findFirst().map(child -> "[" + child.value + "]").orElse("");

@@ -244,6 +244,9 @@ final class SourceParser {
         @Override
         public void startDTD(String name, String publicId, String systemId) {
             hasDoctype = true;
+            if (systemId != null) {
+                open.element().add("DOCTYPE", line(locator.getLineNumber()), systemId);
+            }
         }
 
         @Override

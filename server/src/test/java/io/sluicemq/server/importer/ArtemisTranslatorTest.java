@@ -48,7 +48,6 @@ class ArtemisTranslatorTest extends ImportFixture {
                 address-settings:
                   - {match: '#', max-size-bytes: none, dead-letter-address: DLQ, expiry-address: Expired, max-delivery-attempts: 10}
                   - {match: job, %1$s}
-                  - {match: jobs, %1$s}
                 declarations:
                   - virtual-host: /
                     queues: [{name: prices, arguments: {x-last-value-key: id}, max-priority: 9}]
@@ -102,6 +101,7 @@ class ArtemisTranslatorTest extends ImportFixture {
         convert("broker.xml", """
                 <security-setting match="#"><permission type="send" roles="staff,admins"/></security-setting>
                 <security-setting match="payroll.#"><permission type="send" roles="admins"/></security-setting>
+                <security-setting match="activemq.management#"><permission type="send" roles="none"/></security-setting>
                 """, "artemis-users.properties", "ann=a\nbob=b\neve=ENC(1024:AA:BB)", "artemis-roles.properties",
                 "admins=ann,eve\nstaff=bob");
 
@@ -112,6 +112,12 @@ class ArtemisTranslatorTest extends ImportFixture {
                 """);
         assertReported("broker.xml:1: unsupported: security-setting[#]: user bob does not get write permission",
                 "artemis-users.properties:3: unsupported: eve: the password is hashed");
+
+        convert("broker.xml", """
+                <security-setting match="#"><permission type="send" roles="staff"/></security-setting>
+                <security-setting match="${restricted}"/>
+                """, "users.properties", "bob=b", "roles.properties", "staff=bob");
+        assertOutput("users: [{name: bob, password: b, permissions: [{virtual-host: /, configure: [], write: [], read: []}]}]");
     }
 
     @Test

@@ -64,6 +64,19 @@ class ConfigImporterTest extends ImportFixture {
     }
 
     @Test
+    void shouldAcceptExcerptsThatReferToNothingOrImportNothing() throws IOException {
+        convert("a.xml", "<connection-factory><producer-window-size>10</producer-window-size></connection-factory>",
+                "b.xml", """
+                        <federation name="f"><queue-policy name="p"><include queue-match="q"/></queue-policy>
+                          <upstream name="up"><static-connectors><connector-ref>east</connector-ref></static-connectors>
+                            <policy ref="p"/></upstream></federation>
+                        """);
+
+        assertOutput("federations: [{name: up, urls: ['amqp://east.invalid:61616'], queues: [q]}]");
+        assertReported("a.xml:1: unsupported: connection-factory", "b.xml:2: approximated: upstream[up]/connector-ref");
+    }
+
+    @Test
     void shouldRejectAMissingFile() {
         result = ConfigImporter.convert(List.of(directory.resolve("absent.xml")));
 

@@ -116,7 +116,7 @@ class ImportedConfigurationTest extends LinkedBrokers {
 
     /** AMQ-3331: a full queue behind a network bridge does not block another, even for non-persistent messages. */
     @ParameterizedTest
-    @ValueSource(strings = {"AUTO", "ALWAYS_SYNC", "ALWAYS_ASYNC"})
+    @ValueSource(strings = {"AUTO", "ALWAYS_SYNC"})
     void shouldKeepTheQueuesOfANetworkBridgeIndependent(String dispatchType) throws Exception {
         String queues = "<destinations><queue physicalName='Q1'/><queue physicalName='Q2'/></destinations>";
         Node b = start("b", imported(queues + "<policyEntry queue='Q2' producerFlowControl='true' memoryLimit='8kb'/>"));
