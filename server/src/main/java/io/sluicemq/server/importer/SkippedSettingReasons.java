@@ -28,8 +28,8 @@ final class SkippedSettingReasons {
                     + "|useKQueue|batch-?(?i:delay)|direct-?(?i:deliver)|amqp(Low)?Credits|graceful-shutdown-.*"
                     + "|shutdownHooks|useShutdownHook|configuration-file-refresh-period|start", NOT_NEEDED,
                     "tunes the process or the network of the source broker"),
-            row("name|id|brokerName|brokerId|description|metadata|(rabbit|rabbitmq|product)_(version|name)"
-                    + "|rabbitmq_definition_format|original_vhost_name|explanation", NOT_NEEDED,
+            row("name|id|brokerName|brokerId|description|metadata|tags|(rabbit|rabbitmq|product)_(version|name)"
+                    + "|rabbitmq_definition_format|original_(vhost|cluster)_name|explanation", NOT_NEEDED,
                     "describes the source broker"),
             row("DOCTYPE", UNSUPPORTED, "the DTD is not read, so its entities and default values are missing"),
             row("default_queue_type", NOT_NEEDED, "imported queues keep their type; others are classic by default"),

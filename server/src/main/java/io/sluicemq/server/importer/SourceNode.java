@@ -26,7 +26,8 @@ final class SourceNode {
     private static final Pattern PLACEHOLDER = Pattern.compile("\\$\\{([^${}:]+)(?::-?([^{}]*))?}");
     private static final int MAX_PLACEHOLDERS = 100;
     private static final Pattern SIZE = Pattern.compile("(?i)(-?\\d{1,18})\\s*([kmgt]?)i?b?");
-    private static final List<String> IDENTIFIERS = List.of("name", "match", "key", "type", "queue", "topic", "id");
+    private static final List<String> IDENTIFIERS = List.of("name", "match", "key", "type", "queue", "topic", "id",
+            "user", "destination");
 
     private final String name;
     private final ConfigLocation location;
@@ -326,7 +327,8 @@ final class SourceNode {
     private String identifier() {
         return parent == null || array || name.equals("core") // its name is the broker's
                 ? ""
-                : children.stream().filter(child -> child.value != null && IDENTIFIERS.contains(child.name))
+                : IDENTIFIERS.stream()
+                        .flatMap(key -> children.stream().filter(child -> child.value != null && child.name.equals(key)))
                         .findFirst().map(child -> "[" + child.value + "]").orElse("");
     }
 }
