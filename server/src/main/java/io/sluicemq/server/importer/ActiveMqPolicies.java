@@ -34,7 +34,8 @@ final class ActiveMqPolicies {
 
     void translate(ActiveMqTranslator source, List<SourceNode> brokers) {
         source.each("systemUsage", usage -> systemUsage.add(usage.find("systemUsage").orElse(usage)));
-        source.each("policyEntry", entry -> ActiveMqTranslator.entryPatterns(entry).forEach(each -> policy(entry, each)));
+        source.each("policyEntry",
+                entry -> ActiveMqTranslator.entryPatterns(entry).forEach(each -> policy(entry, each)));
         entries.forEach((pattern, entry) -> entries.keySet().stream()
                 .filter(wider -> ImportedConfig.bySpecificity(pattern, wider) < 0
                         && ImportedConfig.overlap(pattern, wider))

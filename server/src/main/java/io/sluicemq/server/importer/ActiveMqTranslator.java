@@ -155,7 +155,8 @@ final class ActiveMqTranslator {
             topic.each("forwardTo/" + kind, target -> {
                 String name = target.find("physicalName", "queue")
                         .orElseThrow(() -> target.unsupported("a topic can forward only to queues")).text();
-                queues.append(name, new OutputNode(target).put("name", name).put("filter", target.text("selector", null)));
+                queues.append(name,
+                        new OutputNode(target).put("name", name).put("filter", target.text("selector", null)));
             });
         }
         if (topic.flag("forwardOnly", true)) {
@@ -218,7 +219,8 @@ final class ActiveMqTranslator {
     }
 
     private static ImportedLink link(SourceNode connector, List<String> urls, String suffix) {
-        ImportedLink link = new ImportedLink(connector, ImportedLink.BRIDGES, connector.text("name", "network") + suffix);
+        ImportedLink link =
+                new ImportedLink(connector, ImportedLink.BRIDGES, connector.text("name", "network") + suffix);
         link.urls.addAll(urls);
         link.login(connector, "userName");
         SettingMapping.apply(NETWORK_CONNECTOR, connector, link.options);

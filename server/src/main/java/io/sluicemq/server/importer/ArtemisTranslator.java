@@ -221,7 +221,8 @@ final class ArtemisTranslator {
         } else {
             config.address(address).at("queues").append(name, queue.put("routing-type", routingType));
             if (routingType.equals("anycast")) {
-                source.approximated("only Core producers reach the queue through its address; others must name the queue");
+                source.approximated(
+                        "only Core producers reach the queue through its address; others must name the queue");
             } else if (source.has("address")) {
                 source.approximated("the queue subscribes to its address, so producers must send to that as a topic");
             } else if (name.contains(".")) {

@@ -81,7 +81,8 @@ final class ImportedLink {
                 ? "the other broker must be SluiceMQ, with 'link: true' for the user"
                 : "the link uses AMQP 1.0, which the other broker must accept at this URL");
         if (!options.has("user")) {
-            source.approximated("the link has no credentials; add user and password unless the other broker needs none");
+            source.approximated(
+                    "the link has no credentials; add user and password unless the other broker needs none");
         }
     }
 

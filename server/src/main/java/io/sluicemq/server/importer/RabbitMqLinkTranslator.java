@@ -74,7 +74,8 @@ final class RabbitMqLinkTranslator {
     }
 
     private static boolean isLocal(SourceUri uri) {
-        return uri.host().isEmpty() || (List.of("localhost", "127.0.0.1").contains(uri.host()) && uri.portOr(5672) == 5672);
+        return uri.host().isEmpty()
+                || (List.of("localhost", "127.0.0.1").contains(uri.host()) && uri.portOr(5672) == 5672);
     }
 
     private static String virtualHost(SourceUri uri) {
@@ -185,7 +186,8 @@ final class RabbitMqLinkTranslator {
             SourceNode value = node.get("value");
             value.refuse("exchange", "an exchange must have the same name on both brokers");
             if (!link.queues.included.isEmpty()) {
-                value.find("queue").ifPresent(queue -> link.options.put("remote-address", remoteQueue(queue.text(), "")));
+                value.find("queue")
+                        .ifPresent(queue -> link.options.put("remote-address", remoteQueue(queue.text(), "")));
             }
             if (!link.topics.included.isEmpty()) {
                 node.approximated("exchanges are federated only if the other broker is SluiceMQ");

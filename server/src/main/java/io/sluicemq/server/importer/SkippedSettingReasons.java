@@ -17,7 +17,8 @@ final class SkippedSettingReasons {
     /** The first row whose expression matches the whole name applies. */
     private static final List<Row> ROWS = List.of(
             row("journal-retention.*", UNSUPPORTED, "consumed messages are not retained"),
-            row("(journal|bindings|paging|large-messages)-directory|dataDirectory|persistence(Adapter|Factory)", NOT_NEEDED,
+            row("(journal|bindings|paging|large-messages)-directory|dataDirectory|persistence(Adapter|Factory)",
+                    NOT_NEEDED,
                     "SluiceMQ has its own store; set 'data' to a new directory. Stored messages are not imported"),
             row("journal-.*|create-(bindings|journal)-dir|page-(size-bytes|sync-timeout|max-cache-size)"
                     + "|(max-read|prefetch)-page-.*|.*[Cc]ursor.*|pending(Queue|Subscriber|DurableSubscriber)Policy"
@@ -44,7 +45,8 @@ final class SkippedSettingReasons {
                     "a link always reconnects, with a delay that grows to max-retry-interval"),
             row("entry|entries", NOT_NEEDED, "SluiceMQ has no JNDI server; clients name their destinations"),
             row("schedulerSupport", NOT_NEEDED, "delayed delivery is always available"),
-            row("default-(address|queue)-routing-type", UNSUPPORTED, "the client says whether a name is a queue or a topic"),
+            row("default-(address|queue)-routing-type", UNSUPPORTED,
+                    "the client says whether a name is a queue or a topic"),
             row("page-limit-messages|global-max-messages", UNSUPPORTED,
                     "use page-limit-bytes, or max-size-messages in virtual-host-limits"),
             row("connection-factory", UNSUPPORTED, "a client setting; set it on the application's connection factory."

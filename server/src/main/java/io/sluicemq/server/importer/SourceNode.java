@@ -328,7 +328,8 @@ final class SourceNode {
         return parent == null || array || name.equals("core") // its name is the broker's
                 ? ""
                 : IDENTIFIERS.stream()
-                        .flatMap(key -> children.stream().filter(child -> child.value != null && child.name.equals(key)))
+                        .flatMap(
+                                key -> children.stream().filter(child -> child.value != null && child.name.equals(key)))
                         .findFirst().map(child -> "[" + child.value + "]").orElse("");
     }
 }

@@ -103,7 +103,8 @@ class ActiveMqTranslatorTest extends ImportFixture {
                   <authorizationEntry queue="orders.&gt;" write="staff" admin="admins"/>
                 </authorizationEntries></authorizationMap></map></authorizationPlugin>
                 """), "credentials.properties", "secret=s");
-        String user = "users: [{name: ann, password: s, permissions: [{virtual-host: /, configure: [], write: %s, read: []}]}]";
+        String user =
+                "users: [{name: ann, password: s, permissions: [{virtual-host: /, configure: [], write: %s, read: []}]}]";
         assertOutput(user.formatted("[orders.#]"));
         assertReported("activemq.xml:4: unsupported: authorizationEntry[>]: user ann does not get read permission");
 

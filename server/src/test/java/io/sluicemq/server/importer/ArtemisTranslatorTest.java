@@ -117,7 +117,8 @@ class ArtemisTranslatorTest extends ImportFixture {
                 <security-setting match="#"><permission type="send" roles="staff"/></security-setting>
                 <security-setting match="${restricted}"/>
                 """, "users.properties", "bob=b", "roles.properties", "staff=bob");
-        assertOutput("users: [{name: bob, password: b, permissions: [{virtual-host: /, configure: [], write: [], read: []}]}]");
+        assertOutput(
+                "users: [{name: bob, password: b, permissions: [{virtual-host: /, configure: [], write: [], read: []}]}]");
     }
 
     @Test

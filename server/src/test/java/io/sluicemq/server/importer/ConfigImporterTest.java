@@ -13,7 +13,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Parsing, reporting and merging, which all formats share. */
 class ConfigImporterTest extends ImportFixture {
 
-    private static final String LIMIT = "<address-setting match='a'><max-size-bytes>%s</max-size-bytes></address-setting>";
+    private static final String LIMIT =
+            "<address-setting match='a'><max-size-bytes>%s</max-size-bytes></address-setting>";
 
     @Test
     void shouldReportEveryUnreadElementAttributeAndParameterWithItsLine() throws IOException {
@@ -32,7 +33,8 @@ class ConfigImporterTest extends ImportFixture {
                 </core>
                 """);
 
-        assertReported("broker.xml:2: unsupported: acceptor[main]/flavor", "broker.xml:4: unsupported: acceptor[main]/color",
+        assertReported("broker.xml:2: unsupported: acceptor[main]/flavor",
+                "broker.xml:4: unsupported: acceptor[main]/color",
                 "broker.xml:6: unsupported: address-setting[a]",
                 "broker.xml:8: unsupported: address-setting[b]/max-size-byte: not a known setting; did you mean"
                         + " 'max-size-bytes'?",
@@ -88,7 +90,8 @@ class ConfigImporterTest extends ImportFixture {
         Path entity = Files.writeString(directory.resolve("entity"), "4096");
         Path dtd = Files.writeString(directory.resolve("dtd"), "<!ENTITY size '4096'>");
 
-        for (String doctype : List.of("[<!ENTITY size SYSTEM '" + entity.toUri() + "'>]", "SYSTEM '" + dtd.toUri() + "'",
+        for (String doctype : List.of("[<!ENTITY size SYSTEM '" + entity.toUri() + "'>]",
+                "SYSTEM '" + dtd.toUri() + "'",
                 "[<!ENTITY % all SYSTEM '" + dtd.toUri() + "'> %all;]")) {
             convert("f", "<!DOCTYPE address-setting " + doctype + ">\n" + LIMIT.formatted("&size;"));
             assertFailed("f:");

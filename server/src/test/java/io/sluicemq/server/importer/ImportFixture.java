@@ -34,7 +34,8 @@ abstract class ImportFixture {
         result = ConfigImporter.convert(paths);
         Path output = Files.writeString(directory.resolve("output.yaml"), result.yaml());
         StringWriter messages = new StringWriter();
-        ConfigInspector.check(new ServeOptions(output, directory.resolve("data"), null, null, null, List.of(), Map.of()),
+        ConfigInspector.check(
+                new ServeOptions(output, directory.resolve("data"), null, null, null, List.of(), Map.of()),
                 new PrintWriter(messages), new PrintWriter(messages));
         assertThat(messages.toString()).contains("is valid");
     }

@@ -108,7 +108,8 @@ class ImportedConfigurationTest extends LinkedBrokers {
             node.channel.basicPublish("amq.topic", "stocks.us.ibm", null, Node.body(i));
         }
 
-        eventually(() -> assertThat(us.channel().getCloseReason()).hasMessageContainingAll("506", "Consuming too slow."));
+        eventually(
+                () -> assertThat(us.channel().getCloseReason()).hasMessageContainingAll("506", "Consuming too slow."));
         eventually(() -> assertThatThrownBy(() -> node.channel.getConnection().createChannel().messageCount("us"))
                 .rootCause().hasMessageContaining("404"));
         assertThat(eu.channel().messageCount("eu")).isEqualTo(50);
@@ -119,7 +120,8 @@ class ImportedConfigurationTest extends LinkedBrokers {
     @ValueSource(strings = {"AUTO", "ALWAYS_SYNC"})
     void shouldKeepTheQueuesOfANetworkBridgeIndependent(String dispatchType) throws Exception {
         String queues = "<destinations><queue physicalName='Q1'/><queue physicalName='Q2'/></destinations>";
-        Node b = start("b", imported(queues + "<policyEntry queue='Q2' producerFlowControl='true' memoryLimit='8kb'/>"));
+        Node b = start("b",
+                imported(queues + "<policyEntry queue='Q2' producerFlowControl='true' memoryLimit='8kb'/>"));
         Node a = start("a", imported(queues + """
                 <networkConnectors>
                   <networkConnector uri="static:(tcp://127.0.0.1:%d)" userName="guest" password="guest"
