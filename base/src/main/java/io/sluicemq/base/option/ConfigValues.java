@@ -106,12 +106,17 @@ public final class ConfigValues {
         return (List<ConfigValues>) values.getOrDefault(inner, List.of());
     }
 
-    public ConfigValues add(ConfigSectionList inner, ConfigLocation source) {
+    /** Marks a list as set. An empty list can differ from an absent one: no permissions is not full access. */
+    public List<ConfigValues> getOrCreate(ConfigSectionList inner, ConfigLocation source) {
         if (!has(inner)) {
             put(inner, new ArrayList<ConfigValues>(), source);
         }
+        return list(inner);
+    }
+
+    public ConfigValues add(ConfigSectionList inner, ConfigLocation source) {
         ConfigValues added = new ConfigValues(inner.item(), source);
-        list(inner).add(added);
+        getOrCreate(inner, source).add(added);
         return added;
     }
 

@@ -44,7 +44,10 @@ final class ConfigJsonCodec {
             switch (target.section().find(key).orElse(null)) {
                 case Option<?> option -> decodeOption(option, value, target);
                 case ConfigSection section -> decode(value, target.getOrCreate(section, target.location()));
-                case ConfigSectionList list -> value.forEach(item -> decode(item, target.add(list, target.location())));
+                case ConfigSectionList list -> {
+                    target.getOrCreate(list, target.location());
+                    value.forEach(item -> decode(item, target.add(list, target.location())));
+                }
                 case null, default -> throw new IllegalArgumentException(
                         target.location() + ": this version does not support the key '" + key + "'");
             }

@@ -41,7 +41,7 @@ public final class EffectiveConfigWriter {
                 case ConfigSection inner -> section(indent, inner, settings);
                 case ConfigSectionMap named when named == ListenerConfigKeys.LISTENERS -> listeners(settings);
                 case ConfigSectionMap named -> named(indent, named, settings.sections(named), null);
-                case ConfigSectionList list -> list(indent, list, settings.list(list));
+                case ConfigSectionList list -> list(indent, list, settings);
             }
         }
     }
@@ -104,8 +104,12 @@ public final class EffectiveConfigWriter {
         });
     }
 
-    private void list(String indent, ConfigSectionList list, List<ConfigValues> items) {
+    private void list(String indent, ConfigSectionList list, ConfigValues settings) {
+        List<ConfigValues> items = settings.list(list);
         if (items.isEmpty()) {
+            if (settings.has(list)) {
+                line(indent + list.key() + ": []", settings.location(list));
+            }
             return;
         }
         line(indent + list.key() + ":", null);

@@ -266,6 +266,9 @@ public final class YamlConfigReader {
     }
 
     private void readList(Node node, String path, ConfigSectionList list, ConfigValues settings) {
+        if (!(node instanceof SequenceNode items) || items.getValue().isEmpty()) {
+            settings.getOrCreate(list, location(node));
+        }
         if (!(node instanceof SequenceNode sequence)) {
             if (!isNull(node)) {
                 problems.add(ConfigProblem.wrongShape(location(node), path, describe(node),

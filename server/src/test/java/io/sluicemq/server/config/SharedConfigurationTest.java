@@ -9,6 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The configuration as another node of the cluster reads it. */
@@ -46,5 +48,20 @@ class SharedConfigurationTest {
         assertThat(actual.virtualHostLimits()).isEqualTo(expected.virtualHostLimits());
         assertThat(actual.limits().maxMessageSize()).isEqualTo(1_048_577);
         assertThat(actual.limits().heartbeat()).hasSeconds(7);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"[]", ""})
+    void shouldGrantNothingForEmptyPermissionsOnAnyNode(String empty) {
+        List<ConfigProblem> problems = new ArrayList<>();
+        ConfigValues own = YamlConfigReader.read("users:\n- name: ann\n  password: espresso\n  permissions: " + empty,
+                "own", ServerConfigKeys.ROOT, problems);
+        ConfigValues other = YamlConfigReader.read("", "other", ServerConfigKeys.ROOT, problems);
+        ObjectNode json = SharedConfiguration.of(own, StoredSettings.empty().configuration());
+
+        assertThat(ServerConfig.of(own, problems).users().getFirst().permissions()).isEmpty();
+        assertThat(SharedConfiguration.apply(json, other, ServerConfig.of(other, problems)).users().getFirst()
+                .permissions()).isEmpty();
+        assertThat(problems).isEmpty();
     }
 }
