@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,6 +41,13 @@ final class ConfigReloader {
 
     synchronized ConfigValues settings() {
         return current.settings();
+    }
+
+    synchronized Map<String, Instant> certificateExpiries() {
+        Map<String, Instant> all = new TreeMap<>();
+        current.tls()
+                .forEach((name, tls) -> all.put(name.equals(ReloadableConfig.HTTP) ? "http" : name, tls.validUntil()));
+        return all;
     }
 
     /** @param actor the actor recorded in the audit log */

@@ -13,6 +13,7 @@ import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.OperationRejectedException;
+import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.admin.StorageWarning;
@@ -32,6 +33,7 @@ import io.sluicemq.server.users.UserRegistry;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -153,6 +155,22 @@ final class LocalServerAdmin implements ServerAdmin {
     @Override
     public UserDirectory users() {
         return broker.users();
+    }
+
+    @Override
+    public ProvisioningAdmin provisioning() {
+        return new LocalProvisioningAdmin(broker.settings());
+    }
+
+    @Override
+    public Map<String, Instant> certificateExpiries() {
+        return broker.reloader().certificateExpiries();
+    }
+
+    @Override
+    public boolean isAtConnectionLimit() {
+        return broker.listeners().values().stream()
+                .anyMatch(listener -> listener.counters().open() >= broker.config().limits().maxConnections());
     }
 
     @Override

@@ -14,6 +14,7 @@ import io.sluicemq.management.http.HttpServer;
 import io.sluicemq.management.http.LeaderForwarder;
 import io.sluicemq.management.metrics.HealthHttpRoutes;
 import io.sluicemq.management.metrics.MetricsHttpRoutes;
+import io.sluicemq.management.metrics.RabbitMqHealthHttpRoutes;
 import io.sluicemq.server.config.HttpConfig;
 import io.sluicemq.transport.TlsServerContext;
 import java.io.IOException;
@@ -56,7 +57,9 @@ final class ManagementEndpoints {
     private synchronized HttpApi api(BrokerAdmin operations, LocalServerAdmin server) {
         if (api == null) {
             List<HttpRoute> routes = new ArrayList<>(metrics == null ? List.of() : metrics.routes());
-            routes.addAll(new HealthHttpRoutes(operations, server, LIVENESS_TIMEOUT).routes());
+            HealthHttpRoutes probes = new HealthHttpRoutes(operations, server, LIVENESS_TIMEOUT);
+            routes.addAll(probes.routes());
+            routes.addAll(new RabbitMqHealthHttpRoutes(operations, server, probes).routes());
             routes.addAll(ConsoleHttpRoutes.routes());
             api = new HttpApi(operations, server, routes, defaultOptions().responseTimeout(), forwarder);
         }

@@ -1,5 +1,7 @@
 package io.sluicemq.server;
 
+import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigLocation;
@@ -10,6 +12,7 @@ import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.server.config.AddressConfigKeys;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.DeclaredTopology;
+import io.sluicemq.server.config.PolicyMapper;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.SettingOverrides;
@@ -272,9 +275,11 @@ final class SharedSettings {
     }
 
     synchronized void limitVirtualHost(String name, String key, Optional<Long> max) {
-        if (!effectiveConfig().virtualHosts().contains(name)) {
-            throw new IllegalArgumentException("unknown vhost '" + name + "'");
-        }
+        change(stored -> limitVirtualHost(stored, name, key, max));
+    }
+
+    private void limitVirtualHost(StoredSettings stored, String name, String key, Optional<Long> max) {
+        requireVirtualHost(stored, name);
         Option<Long> option = SettingOverrides.hostLimit(key);
         String value = max.map(each -> option.type().format(SettingOverrides.parse(option, each.toString())))
                 .orElse(SettingOverrides.UNLIMITED);
@@ -285,17 +290,86 @@ final class SharedSettings {
             throw new IllegalStateException("vhost '" + name + "' has queues but no size or message limit yet: set "
                     + key + " in the configuration and restart the broker");
         }
-        change(stored -> stored.virtualHostLimits().computeIfAbsent(name, _ -> new LinkedHashMap<>()).put(option.key(),
-                value));
+        stored.virtualHostLimits().computeIfAbsent(name, _ -> new LinkedHashMap<>()).put(option.key(), value);
+    }
+
+    private boolean hasVirtualHost(StoredSettings stored, String name) {
+        return stored.virtualHosts().containsKey(name) || state.base().virtualHosts().contains(name);
+    }
+
+    private void requireVirtualHost(StoredSettings stored, String name) {
+        if (!hasVirtualHost(stored, name)) {
+            throw new IllegalArgumentException("unknown vhost '" + name + "'");
+        }
     }
 
     synchronized boolean putVirtualHost(String name, VirtualHostMetadata metadata) {
-        boolean created = !effectiveConfig().virtualHosts().contains(name);
-        if (created && effectiveConfig().virtualHosts().size() >= MAX_VIRTUAL_HOSTS) {
+        boolean created = !hasVirtualHost(stored(), name);
+        change(stored -> putVirtualHost(stored, name, metadata));
+        return created;
+    }
+
+    private void putVirtualHost(StoredSettings stored, String name, VirtualHostMetadata metadata) {
+        long configuredOnly =
+                state.base().virtualHosts().stream().filter(each -> !stored.virtualHosts().containsKey(each)).count();
+        if (!hasVirtualHost(stored, name) && configuredOnly + stored.virtualHosts().size() >= MAX_VIRTUAL_HOSTS) {
             throw new IllegalStateException("the limit of " + MAX_VIRTUAL_HOSTS + " virtual hosts is reached");
         }
-        change(stored -> stored.virtualHosts().put(name, metadata));
-        return created;
+        stored.virtualHosts().put(SettingOverrides.parse(VhostConfigKeys.HOST_NAME, name), metadata);
+    }
+
+    synchronized List<String> check(SettingDefinitions definitions) {
+        return define(stored().copy(), definitions);
+    }
+
+    synchronized void define(SettingDefinitions definitions) {
+        change(stored -> {
+            List<String> problems = define(stored, definitions);
+            if (!problems.isEmpty()) {
+                throw new IllegalArgumentException(String.join("; ", problems));
+            }
+        });
+    }
+
+    /** Adds the valid definitions to {@code stored}, and returns the problems of the others. */
+    private List<String> define(StoredSettings stored, SettingDefinitions definitions) {
+        List<Runnable> steps = new ArrayList<>();
+        definitions.virtualHosts().forEach((name, metadata) -> steps.add(() -> putVirtualHost(stored, name, metadata)));
+        definitions.virtualHostLimits().forEach((name, limits) -> limits.forEach((key, max) -> steps.add(
+                () -> limitVirtualHost(stored, name, key, Optional.of(max).filter(each -> each >= 0)))));
+        definitions.addressSettings().forEach((match, values) -> steps.add(
+                () -> stored.overrideAddresses(match, SettingOverrides.checkAddress(match, values))));
+        List<Policy> configured = state.base().policies();
+        definitions.policies().stream().filter(each -> !configured.contains(each)).forEach(policy -> steps.add(() -> {
+            requireVirtualHost(stored, policy.virtualHost());
+            PolicyMapper.map(policy);
+            removePolicy(stored, policy);
+            stored.policies().add(policy);
+        }));
+        definitions.policies().stream().map(Policy::virtualHost).distinct().forEach(name -> steps.add(
+                () -> PolicyMapper.checkLimits(
+                        name, stored.policies().stream().filter(each -> each.virtualHost().equals(name)).toList())));
+        steps.add(() -> SettingsDocuments.encode(SettingsDocuments.SETTINGS, stored.text()));
+        List<String> problems = new ArrayList<>();
+        for (Runnable step : steps) {
+            try {
+                step.run();
+            } catch (IllegalArgumentException | IllegalStateException e) {
+                problems.add(e.getMessage());
+            }
+        }
+        return problems;
+    }
+
+    synchronized void deletePolicy(Policy policy) {
+        change(stored -> removePolicy(stored, policy));
+    }
+
+    private void removePolicy(StoredSettings stored, Policy policy) {
+        if (state.base().policies().stream().anyMatch(policy::hasNameOf)) {
+            throw new IllegalStateException(policy + " is defined in the configuration and must be changed there");
+        }
+        stored.policies().removeIf(policy::hasNameOf);
     }
 
     /** Removes the name last, because recovery refuses a journal that has queues of an unknown virtual host. */

@@ -15,6 +15,7 @@ import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.AdminPublishRequest;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.api.users.AdminRole;
@@ -148,6 +149,9 @@ class LargeQueueListingIT {
                         (proxy, method, arguments) -> {
                             throw new AssertionError("unexpected call: " + method);
                         }),
+                "provisioning", Proxy.newProxyInstance(
+                        ProvisioningAdmin.class.getClassLoader(), new Class<?>[] {ProvisioningAdmin.class},
+                        (proxy, method, arguments) -> new ProvisioningAdmin.AppliedPolicies(null, null, Map.of())),
                 "links", Proxy.newProxyInstance(
                         LinkAdmin.class.getClassLoader(), new Class<?>[] {LinkAdmin.class},
                         (proxy, method, arguments) -> CompletableFuture.completedFuture(List.of())),

@@ -4,6 +4,7 @@ import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.api.users.UserDirectory;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -34,6 +35,14 @@ public interface ServerAdmin {
     CompletableFuture<AdminLogin> login(String name, String password, Peer peer);
 
     UserDirectory users();
+
+    ProvisioningAdmin provisioning();
+
+    /** Returns when the certificate of each TLS listener expires, by listener name. */
+    Map<String, Instant> certificateExpiries();
+
+    /** Returns whether a listener has reached {@code limits.max-connections}. */
+    boolean isAtConnectionLimit();
 
     LinkAdmin links();
 

@@ -2,7 +2,9 @@ package io.sluicemq.api.users;
 
 import io.sluicemq.api.Authenticator.Peer;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -26,6 +28,22 @@ public interface UserDirectory {
      * @throws UserChangeException if the change is rejected; nothing is changed
      */
     void put(String name, UserChange change, String changedBy);
+
+    /** Returns the names of the users in the configuration file, which the built-in guest is not. */
+    Set<String> configuredNames();
+
+    /** Returns the reasons for which {@link #putAll} would reject the definitions. */
+    List<String> check(List<UserDefinition> definitions);
+
+    /**
+     * Creates or updates users in one change.
+     *
+     * @throws UserChangeException if the change is rejected; nothing is changed
+     */
+    void putAll(List<UserDefinition> definitions, String changedBy);
+
+    /** Returns the password hashes of the stored users by name, in the form of {@link UserChange#importedHash}. */
+    Map<String, String> passwordHashes();
 
     /**
      * Removes a user and closes the user's connections.

@@ -1,7 +1,9 @@
 package io.sluicemq.broker.capacity;
 
 import io.sluicemq.api.admin.Policy;
+import java.util.Collections;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Predicate;
 
 /**
@@ -12,10 +14,18 @@ import java.util.function.Predicate;
  */
 public record AddressPolicy(Policy source, Predicate<String> pattern, Map<String, Object> arguments) {
 
+    /** RabbitMQ skips a whole policy for a queue whose type lacks one of its keys. */
+    private static final Map<String, Set<String>> EXCLUDING_KEYS = Map.of(
+            "classic_queues", Set.of("delivery-limit", "dead-letter-strategy", "target-group-size"),
+            "quorum_queues", Set.of("queue-mode", "queue-version", "ha-mode"),
+            "exchanges", Set.of());
+
     /** @param kind {@code exchanges}, {@code classic_queues} or {@code quorum_queues} */
     boolean matches(String kind, String name) {
         String target = source.applyTo();
-        return (target.equals("all") || kind.endsWith(target)) && pattern.test(name);
+        boolean targeted = target.equals(kind) || (target.equals("all") || kind.endsWith(target))
+                && Collections.disjoint(EXCLUDING_KEYS.get(kind), source.definition().keySet());
+        return targeted && pattern.test(name);
     }
 
     @Override

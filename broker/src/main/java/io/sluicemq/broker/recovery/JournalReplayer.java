@@ -315,7 +315,8 @@ public final class JournalReplayer implements JournalReplayVisitor {
             QueueOptions options = QueueOptions.parse(spec, declared.host(), RecoveredQueue.NO_FILTER_YET);
             return new RecoveredQueue(
                     declared.host(), declared.id(), spec, declared.declaredBy(), options,
-                    new RecoveredMessages(options.withArguments(spec, settings.policiesOf(declared.host()).argumentsOf(spec))));
+                    new RecoveredMessages(
+                            options.withArguments(spec, settings.policiesOf(declared.host()).argumentsOf(spec))));
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             throw new MalformedRecordException("queue '" + declared.name() + "' has invalid arguments: " + e.error());
         }

@@ -100,7 +100,8 @@ public final class Exchange<Q> {
         }
         int fewer = binding.kind() == Binding.Kind.EXCHANGE ? 1 : 0;
         return new Exchange<>(
-                spec, bindings.remove(binding), exchangeBindings - fewer, index.without(binding, queue), filtered, alternate);
+                spec, bindings.remove(binding), exchangeBindings - fewer, index.without(binding, queue), filtered,
+                alternate);
     }
 
     /** Adds the destinations matching any of the keys to {@code out}; returns whether any matched. */

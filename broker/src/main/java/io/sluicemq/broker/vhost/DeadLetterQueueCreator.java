@@ -48,18 +48,20 @@ final class DeadLetterQueueCreator {
             throw new IllegalStateException("invalid dead-letter queue arguments", e);
         }
         Loop loop = host.home().loop;
-        host.topology().declareQueue(new BrokerQueueOwner(host, "address-settings"), spec, options, null, new CrossLoopCallback<>(loop, new Callback<>() {
-            @Override
-            public void onSuccess(QueueStatus status) {}
+        host.topology().declareQueue(new BrokerQueueOwner(host, "address-settings"), spec, options, null,
+                new CrossLoopCallback<>(loop, new Callback<>() {
+                    @Override
+                    public void onSuccess(QueueStatus status) {}
 
-            @Override
-            public void onFailure(BrokerError error) {
-                if (failures.tryAcquire(loop.nanoTime()) > 0) {
-                    LogEvent.DEAD_LETTER_QUEUE_NOT_CREATED.log(LOG,
-                            "Failed to create dead-letter queue '{}' in virtual host '{}': {}", name, host.name(),
-                            error);
-                }
-            }
-        }));
+                    @Override
+                    public void onFailure(BrokerError error) {
+                        if (failures.tryAcquire(loop.nanoTime()) > 0) {
+                            LogEvent.DEAD_LETTER_QUEUE_NOT_CREATED.log(LOG,
+                                    "Failed to create dead-letter queue '{}' in virtual host '{}': {}", name,
+                                    host.name(),
+                                    error);
+                        }
+                    }
+                }));
     }
 }

@@ -25,8 +25,10 @@ final class TopologyErrors {
 
     static BrokerError of(RoutingTableUpdateError reason, Kind kind, String name, String host) {
         return switch (reason) {
-            case RoutingTableUpdateError.NoSuchExchange missing -> new BrokerError.NotFound(Kind.EXCHANGE, missing.name(), host);
-            case RoutingTableUpdateError.NoSuchQueue missing -> new BrokerError.NotFound(Kind.QUEUE, missing.name(), host);
+            case RoutingTableUpdateError.NoSuchExchange missing ->
+                new BrokerError.NotFound(Kind.EXCHANGE, missing.name(), host);
+            case RoutingTableUpdateError.NoSuchQueue missing ->
+                new BrokerError.NotFound(Kind.QUEUE, missing.name(), host);
             case RoutingTableUpdateError.DefaultExchange refused ->
                 new BrokerError.NotAllowed(
                         Kind.EXCHANGE, "", host, "operation not permitted on the default exchange");

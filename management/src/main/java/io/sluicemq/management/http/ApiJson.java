@@ -32,13 +32,20 @@ public final class ApiJson {
             .build())
             .build();
 
-    private static final JsonMapper REQUEST_MAPPER = JsonMapper.builder(JsonFactory.builder()
-            .streamReadConstraints(
-                    StreamReadConstraints.builder().maxNestingDepth(64).maxTokenCount(MAX_REQUEST_TOKENS).build())
-            .build())
-            .build();
+    private static final JsonMapper REQUEST_MAPPER = limitedTo(MAX_REQUEST_TOKENS);
+
+    /** Keeps the tree within about a tenth of the heap. */
+    private static final JsonMapper DEFINITIONS_MAPPER = limitedTo(Runtime.getRuntime().maxMemory() / 1024);
 
     private ApiJson() {}
+
+    private static JsonMapper limitedTo(long tokens) {
+        return JsonMapper.builder(JsonFactory.builder()
+                .streamReadConstraints(
+                        StreamReadConstraints.builder().maxNestingDepth(64).maxTokenCount(tokens).build())
+                .build())
+                .build();
+    }
 
     public static ObjectNode object() {
         return MAPPER.createObjectNode();
@@ -75,6 +82,11 @@ public final class ApiJson {
     /** Like {@link #read(byte[])}, for untrusted input. */
     static ObjectNode readRequest(byte[] bytes) {
         return read(REQUEST_MAPPER, bytes);
+    }
+
+    /** Like {@link #readRequest}, for a large document. Callers must hold only one at a time. */
+    static ObjectNode readDefinitions(byte[] bytes) {
+        return read(DEFINITIONS_MAPPER, bytes);
     }
 
     private static ObjectNode read(JsonMapper mapper, byte[] bytes) {

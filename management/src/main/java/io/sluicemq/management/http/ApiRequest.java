@@ -47,6 +47,13 @@ public final class ApiRequest {
         this.deadlineNanos = System.nanoTime() + timeout.toNanos();
     }
 
+    /** Returns a request whose body is a part of this one's, for reading its fields. */
+    ApiRequest withBody(ObjectNode part) {
+        ApiRequest other = new ApiRequest(path, query, headers, body, login, peer, virtualHosts, Duration.ZERO);
+        other.json = part;
+        return other;
+    }
+
     /** Returns null if the route requires no authentication. */
     public AdminLogin login() {
         return login;
@@ -79,6 +86,20 @@ public final class ApiRequest {
                     + " --read for more than monitoring");
         }
         return name;
+    }
+
+    /** Like {@link #virtualHost}, for settings that an administrator manages without permissions in it. */
+    String administeredVirtualHost() {
+        String name = login.hasRole(AdminRole.ADMINISTRATOR) ? path("vhost") : virtualHost();
+        if (!virtualHosts.get().contains(name)) {
+            throw ApiException.notFound("no vhost '" + name + "'");
+        }
+        return name;
+    }
+
+    /** All virtual hosts for an administrator, otherwise those that the user may use. */
+    List<String> administeredVirtualHosts() {
+        return login.hasRole(AdminRole.ADMINISTRATOR) ? virtualHosts.get() : visible(virtualHosts.get());
     }
 
     /** Returns a query parameter; null if absent or empty. */

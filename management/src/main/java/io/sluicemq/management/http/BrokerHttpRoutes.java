@@ -1,27 +1,21 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerOverview;
-import io.sluicemq.api.admin.ExchangeView;
-import io.sluicemq.api.admin.QueueDescriptor;
-import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.admin.VirtualHostView;
 import io.sluicemq.api.users.AdminRole;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** HTTP routes for broker statistics, virtual hosts and definition export. */
+/** HTTP routes for broker statistics and virtual hosts. */
 final class BrokerHttpRoutes {
 
     private final BrokerAdmin broker;
@@ -37,21 +31,14 @@ final class BrokerHttpRoutes {
     List<HttpRoute> routes() {
         return List.of(
                 HttpRoute.get("/api/overview", AdminRole.MONITOR, "Broker statistics", this::overview),
-                HttpRoute.get("/api/nodes", AdminRole.MONITOR, "All nodes (only this broker)", this::nodes),
-                HttpRoute.get("/api/nodes/{name}", AdminRole.MONITOR, "This broker", this::node),
                 HttpRoute.get("/api/whoami", AdminRole.MONITOR, "The authenticated user", this::whoami),
                 HttpRoute.get("/api/vhosts", AdminRole.MONITOR, "The virtual hosts that the user may use or administer",
                         this::virtualHosts),
                 HttpRoute.get("/api/vhosts/{vhost}", AdminRole.MONITOR, "A virtual host", this::virtualHost),
                 HttpRoute.put("/api/vhosts/{vhost}", AdminRole.ADMINISTRATOR, "Creates or updates a virtual host",
-                        "optional `description` and `tags`", this::putVirtualHost),
+                        "optional `description`, `tags` and `default_queue_type`", this::putVirtualHost),
                 HttpRoute.delete("/api/vhosts/{vhost}", AdminRole.ADMINISTRATOR,
-                        "Deletes a virtual host with its messages and permissions", this::deleteVirtualHost),
-                HttpRoute.get("/api/definitions", AdminRole.ADMINISTRATOR,
-                        "Exports virtual hosts and durable exchanges, queues and bindings", this::definitions),
-                HttpRoute.get("/api/definitions/{vhost}", AdminRole.ADMINISTRATOR,
-                        "Exports the definitions of a virtual host",
-                        this::vhostDefinitions));
+                        "Deletes a virtual host with its messages and permissions", this::deleteVirtualHost));
     }
 
     // ---- statistics
@@ -61,9 +48,9 @@ final class BrokerHttpRoutes {
         if (!call.seesWholeBroker()) {
             overview = snapshots.totals(call, call.visible(broker.virtualHosts())).restrict(overview);
         }
-        ObjectNode json = ApiJson.object()
-                .put("product_name", "SluiceMQ")
-                .put("product_version", server.version())
+        ObjectNode json = NodeHttpRoutes.versions(server)
+                .put("rates_mode", "basic")
+                .put("default_queue_type", VirtualHostMetadata.CLASSIC)
                 .put("management_version", server.version())
                 .put("cluster_name", server.nodeName())
                 .put("clustered", server.cluster().isPresent())
@@ -110,36 +97,6 @@ final class BrokerHttpRoutes {
         return call.visible(broker.virtualHosts()).stream().mapToInt(broker::exchangeCount).sum();
     }
 
-    private ObjectNode nodeJson(ApiRequest call) {
-        Runtime runtime = Runtime.getRuntime();
-        Optional<ResourceAlarmView> alarm = call.await(broker.overview()).resourceAlarm();
-        ObjectNode json = ApiJson.object()
-                .put("name", server.nodeName())
-                .put("type", "disc")
-                .put("running", true)
-                .put("uptime", System.currentTimeMillis() - server.startedMillis())
-                .put("processors", runtime.availableProcessors())
-                .put("mem_used", runtime.totalMemory() - runtime.freeMemory())
-                .put("mem_limit", runtime.maxMemory())
-                .put("mem_alarm", alarm.filter(ResourceAlarmView::memory).isPresent())
-                .put("disk_free_alarm", alarm.filter(ResourceAlarmView::disk).isPresent());
-        call.await(server.metrics()).journal().ifPresent(journal -> json
-                .put("disk_free", journal.freeBytes())
-                .put("disk_free_limit", journal.diskFreeLimitBytes()));
-        return json;
-    }
-
-    private ApiResponse nodes(ApiRequest call) {
-        return ApiResponse.of(ApiJson.array().add(nodeJson(call)));
-    }
-
-    private ApiResponse node(ApiRequest call) {
-        if (!call.path("name").equals(server.nodeName())) {
-            throw ApiException.notFound("no node '" + call.path("name") + "': this node is " + server.nodeName());
-        }
-        return ApiResponse.of(nodeJson(call));
-    }
-
     private ApiResponse whoami(ApiRequest call) {
         ObjectNode json = ApiJson.object().put("name", call.login().user().name());
         json.putArray("tags").add(call.login().roleLabel());
@@ -150,39 +107,55 @@ final class BrokerHttpRoutes {
 
     private ApiResponse virtualHosts(ApiRequest call) {
         List<CompletableFuture<Optional<VirtualHostView>>> views =
-                (isAdministrator(call) ? broker.virtualHosts() : call.visible(broker.virtualHosts()))
-                        .stream().map(broker::virtualHost).toList();
+                call.administeredVirtualHosts().stream().map(broker::virtualHost).toList();
         ArrayNode all = ApiJson.array();
         views.forEach(view -> call.await(view).ifPresent(found -> all.add(json(found))));
         return ApiResponse.of(all);
     }
 
     private ApiResponse virtualHost(ApiRequest call) {
-        String name = isAdministrator(call) ? call.path("vhost") : call.virtualHost();
+        String name = call.administeredVirtualHost();
         return ApiResponse.of(json(call.await(broker.virtualHost(name))
                 .orElseThrow(() -> ApiException.notFound("no vhost '" + name + "'"))));
     }
 
-    private static boolean isAdministrator(ApiRequest call) {
-        return call.login().hasRole(AdminRole.ADMINISTRATOR);
+    private ApiResponse putVirtualHost(ApiRequest call) {
+        String name = call.path("vhost");
+        VirtualHostMetadata metadata = metadata(call, server.virtualHostMetadata(name));
+        return ApiResponse.of(ApiException.call(() -> server.putVirtualHost(call.actor(), name, metadata)) ? 201 : 204);
     }
 
-    private ApiResponse putVirtualHost(ApiRequest call) {
+    /** Reads a virtual host's attributes from the body or its {@code metadata}; absent ones are unchanged. */
+    static VirtualHostMetadata metadata(ApiRequest call, VirtualHostMetadata current) {
+        VirtualHostMetadata before =
+                call.json().path("metadata") instanceof ObjectNode inner ? metadata(call.withBody(inner), current) : current;
         for (String unsupported : List.of("tracing", "protected_from_deletion")) {
             if (call.flag(unsupported, false)) {
                 throw ApiException.badRequest(unsupported + " is not supported");
             }
         }
-        String name = call.path("vhost");
-        VirtualHostMetadata before = server.virtualHostMetadata(name);
         JsonNode array = call.json().path("tags");
         Stream<String> tags = array.isArray() && array.valueStream().allMatch(JsonNode::isString)
                 ? array.valueStream().map(JsonNode::asString)
                 : Stream.of(call.text("tags", String.join(",", before.tags())).split(",", -1));
-        VirtualHostMetadata metadata = new VirtualHostMetadata(
+        String type = call.text("default_queue_type", call.text("defaultqueuetype", ""));
+        return new VirtualHostMetadata(
                 call.text("description", before.description()),
-                tags.map(String::strip).filter(tag -> !tag.isEmpty()).toList(), before.defaultQueueType());
-        return ApiResponse.of(ApiException.call(() -> server.putVirtualHost(call.actor(), name, metadata)) ? 201 : 204);
+                tags.map(String::strip).filter(tag -> !tag.isEmpty()).toList(),
+                switch (type) {
+                    case "", "undefined" -> before.defaultQueueType(); // RabbitMQ 3 exports the word
+                    case VirtualHostMetadata.CLASSIC, VirtualHostMetadata.QUORUM -> type;
+                    default -> throw ApiException.badRequest(
+                            "default_queue_type is '" + type + "': expected classic or quorum");
+                });
+    }
+
+    /** Has the attributes at the top level and again in {@code metadata}, as RabbitMQ does. */
+    static ObjectNode json(VirtualHostMetadata metadata) {
+        ObjectNode json = ApiJson.object().put("description", metadata.description());
+        json.set("tags", ApiJson.value(metadata.tags()));
+        json.put("default_queue_type", metadata.defaultQueueType());
+        return json.set("metadata", json.deepCopy());
     }
 
     private ApiResponse deleteVirtualHost(ApiRequest call) {
@@ -205,75 +178,10 @@ final class BrokerHttpRoutes {
                 .put("used_messages", view.usedMessages());
         json.set("message_stats", CommonJsonFields.stats(view.rates()));
         json.set("limits", CommonJsonFields.limits(view.limits()));
-        ObjectNode metadata = (ObjectNode) ApiJson.tree(server.virtualHostMetadata(view.name()));
-        json.setAll(metadata).put("tracing", false).set("metadata", metadata);
+        json.setAll(json(server.virtualHostMetadata(view.name())))
+                .put("tracing", false)
+                .put("protected_from_deletion", false)
+                .putObject("cluster_state").put(server.nodeName(), "running");
         return json;
-    }
-
-    // ---- definitions
-
-    private ApiResponse definitions(ApiRequest call) {
-        ObjectNode json = definitions(call.visible(broker.virtualHosts()), true);
-        ArrayNode hosts = json.putArray("vhosts");
-        call.visible(broker.virtualHosts()).forEach(each -> hosts.addObject().put("name", each));
-        return ApiResponse.of(json);
-    }
-
-    private ApiResponse vhostDefinitions(ApiRequest call) {
-        return ApiResponse.of(definitions(List.of(call.virtualHost()), false));
-    }
-
-    private ObjectNode definitions(List<String> hosts, boolean includeVhost) {
-        ObjectNode json = ApiJson.object()
-                .put("product_name", "SluiceMQ")
-                .put("product_version", server.version());
-        ArrayNode queues = json.putArray("queues");
-        ArrayNode exchanges = json.putArray("exchanges");
-        ArrayNode bindings = json.putArray("bindings");
-        for (String host : hosts) {
-            Set<String> durableQueues = new HashSet<>();
-            for (QueueDescriptor queue : broker.queues(host)) {
-                if (queue.spec().durable() && queue.owner().isEmpty()) {
-                    durableQueues.add(queue.name());
-                    withVhost(queues.addObject(), host, includeVhost)
-                            .put("name", queue.name())
-                            .put("durable", true)
-                            .put("auto_delete", queue.spec().autoDelete())
-                            .set("arguments", ApiJson.map(queue.spec().arguments()));
-                }
-            }
-            Set<String> durableExchanges = new HashSet<>();
-            for (ExchangeView exchange : broker.exchanges(host)) {
-                if (exchange.spec().durable()) {
-                    durableExchanges.add(exchange.spec().name());
-                    if (!ExchangeHttpRoutes.isPredeclared(exchange.spec().name())) {
-                        withVhost(exchanges.addObject(), host, includeVhost)
-                                .put("name", exchange.spec().name())
-                                .put("type", exchange.spec().type())
-                                .put("durable", true)
-                                .put("auto_delete", exchange.spec().autoDelete())
-                                .put("internal", exchange.spec().internal())
-                                .set("arguments", ApiJson.map(exchange.spec().arguments()));
-                    }
-                }
-            }
-            for (BindingSpec binding : broker.bindings(host)) {
-                boolean destinationDurable =
-                        (binding.toExchange() ? durableExchanges : durableQueues).contains(binding.destination());
-                if (destinationDurable && durableExchanges.contains(binding.source())) {
-                    withVhost(bindings.addObject(), host, includeVhost)
-                            .put("source", binding.source())
-                            .put("destination", binding.destination())
-                            .put("destination_type", binding.toExchange() ? "exchange" : "queue")
-                            .put("routing_key", binding.routingKey())
-                            .set("arguments", ApiJson.map(binding.arguments()));
-                }
-            }
-        }
-        return json;
-    }
-
-    private static ObjectNode withVhost(ObjectNode json, String host, boolean includeVhost) {
-        return includeVhost ? json.put("vhost", host) : json;
     }
 }

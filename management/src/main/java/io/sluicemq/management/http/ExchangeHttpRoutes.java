@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ExchangeView;
+import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.users.AdminRole;
 import java.util.Comparator;
 import java.util.List;
@@ -17,6 +18,7 @@ final class ExchangeHttpRoutes {
     private static final String DEFAULT = "amq.default";
 
     private final BrokerAdmin broker;
+    private final ProvisioningAdmin provisioning;
 
     private final ListPaginator<ExchangeView> listing = new ListPaginator<ExchangeView>(
             exchange -> exchange.spec().name(),
@@ -29,7 +31,8 @@ final class ExchangeHttpRoutes {
             .key("internal", exchange -> exchange.spec().internal())
             .key("bindings", ExchangeView::bindings);
 
-    ExchangeHttpRoutes(BrokerAdmin broker) {
+    ExchangeHttpRoutes(BrokerAdmin broker, ProvisioningAdmin provisioning) {
+        this.provisioning = provisioning;
         this.broker = broker;
     }
 
@@ -84,14 +87,14 @@ final class ExchangeHttpRoutes {
     }
 
     private ApiResponse list(ApiRequest call, List<ExchangeView> all) {
-        return listing.page(call, all).toResponse(ExchangeHttpRoutes::json, ColumnSelection.of(call));
+        return listing.page(call, all).toResponse(this::json, ColumnSelection.of(call));
     }
 
     private ApiResponse one(ApiRequest call) {
         return ApiResponse.of(json(find(call)));
     }
 
-    private static ObjectNode json(ExchangeView exchange) {
+    private ObjectNode json(ExchangeView exchange) {
         ExchangeSpec spec = exchange.spec();
         ObjectNode json = ApiJson.object()
                 .put("name", spec.name())
@@ -102,7 +105,8 @@ final class ExchangeHttpRoutes {
                 .put("internal", spec.internal())
                 .put("bindings", exchange.bindings());
         json.set("arguments", ApiJson.map(spec.arguments()));
-        return json;
+        String policy = provisioning.policiesOfExchange(exchange.virtualHost(), spec.name()).policy();
+        return policy == null ? json : json.put("policy", policy);
     }
 
     private ApiResponse declare(ApiRequest call) {
@@ -111,13 +115,13 @@ final class ExchangeHttpRoutes {
         if (!exists) {
             ApiException.rejectReservedName(BrokerError.Kind.EXCHANGE, name(call));
         }
-        call.await(broker.declareExchange(
-                call.actor(), host,
-                new ExchangeSpec(
-                        name(call), call.text("type", "direct"), call.flag("durable", true),
-                        call.flag("auto_delete", false), call.flag("internal", false),
-                        call.arguments("arguments"))));
+        call.await(broker.declareExchange(call.actor(), host, read(call, name(call))));
         return ApiResponse.of(exists ? 204 : 201);
+    }
+
+    static ExchangeSpec read(ApiRequest body, String name) {
+        return new ExchangeSpec(name, body.text("type", "direct"), body.flag("durable", true),
+                body.flag("auto_delete", false), body.flag("internal", false), body.arguments("arguments"));
     }
 
     private ApiResponse delete(ApiRequest call) {

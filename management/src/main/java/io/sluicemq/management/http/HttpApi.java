@@ -57,10 +57,15 @@ public final class HttpApi {
         BrokerSnapshotCache snapshots = new BrokerSnapshotCache(broker);
         List<HttpRoute> routes = new ArrayList<>();
         routes.addAll(new BrokerHttpRoutes(broker, snapshots, server).routes());
-        routes.addAll(new UserHttpRoutes(broker, server.users(), authenticator::clearCache).routes());
+        routes.addAll(new NodeHttpRoutes(broker, server).routes());
+        UserHttpRoutes users = new UserHttpRoutes(broker, server.users(), authenticator::clearCache);
+        routes.addAll(users.routes());
+        routes.addAll(new DefinitionsHttpRoutes(broker, server, users).routes());
+        routes.addAll(new PolicyHttpRoutes(server, false).routes());
+        routes.addAll(new PolicyHttpRoutes(server, true).routes());
         routes.addAll(new LimitHttpRoutes(broker, server).routes());
-        routes.addAll(new QueueHttpRoutes(broker, snapshots, server.nodeName()).routes());
-        routes.addAll(new ExchangeHttpRoutes(broker).routes());
+        routes.addAll(new QueueHttpRoutes(broker, snapshots, server).routes());
+        routes.addAll(new ExchangeHttpRoutes(broker, server.provisioning()).routes());
         routes.addAll(new BindingHttpRoutes(broker).routes());
         routes.addAll(new ConnectionHttpRoutes(broker, snapshots, server.nodeName()).routes());
         routes.addAll(new FlowControlHttpRoutes(broker, snapshots, server).routes());

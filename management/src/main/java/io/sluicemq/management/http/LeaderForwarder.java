@@ -27,7 +27,8 @@ public final class LeaderForwarder {
     /** Longer than the leader's own timeout, whose error is more specific. */
     private static final Duration TIMEOUT = Duration.ofSeconds(35);
 
-    private static final Pattern LOCAL_PATH = Pattern.compile("/api/(cluster|reload|health)(/.*)?");
+    private static final Pattern LOCAL_PATH = Pattern.compile(
+            "/api/(cluster|reload|health(?!/checks/alarms)|healthchecks)(/.*)?");
     private static final Pattern LOCAL_COMMAND = Pattern.compile("cluster.*|reload|users");
 
     /** Delivers a request, at most once, to {@link #serve} on the leader. */

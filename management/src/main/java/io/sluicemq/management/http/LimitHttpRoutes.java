@@ -104,15 +104,20 @@ final class LimitHttpRoutes {
         return change(call, max < 0 ? Quota.UNLIMITED : max);
     }
 
-    private ApiResponse change(ApiRequest call, long max) {
-        UserView user = user(call);
+    static UserLimit userLimit(String name, long max) {
         List<String> keys = Arrays.stream(UserLimit.values()).map(UserLimit::key).toList();
-        String key = DeprecatedNames.resolveKey(call.path("limit"), keys, ConfigLocation.of("the request"));
+        String key = DeprecatedNames.resolveKey(name, keys, ConfigLocation.of("the request"));
         UserLimit limit = UserLimit.fromKey(key).orElseThrow(() -> ApiException.badRequest(
                 "unknown user limit '" + key + "': expected one of " + String.join(", ", keys)));
         if (limit == UserLimit.MESSAGE_BYTES && max == 0) {
             throw ApiException.badRequest(limit.key() + " is 0: expected at least 1");
         }
+        return limit;
+    }
+
+    private ApiResponse change(ApiRequest call, long max) {
+        UserView user = user(call);
+        UserLimit limit = userLimit(call.path("limit"), max);
         try {
             users.put(user.name(), new UserChange(null, null, null, Map.of(limit, max)), call.actor().toString());
         } catch (UserChangeException e) {

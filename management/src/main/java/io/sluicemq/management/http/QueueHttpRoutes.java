@@ -7,13 +7,14 @@ import io.sluicemq.api.admin.BrokerAdmin.GetMode;
 import io.sluicemq.api.admin.MessageMoveResult;
 import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.api.admin.MoveTarget;
+import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.BrokerSnapshotCache.SortEntry;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
@@ -32,6 +33,7 @@ final class QueueHttpRoutes {
     private final BrokerAdmin broker;
     private final BrokerSnapshotCache snapshots;
     private final String node;
+    private final ProvisioningAdmin provisioning;
     /** Each response holds up to 16 MiB until the client has read it; together they may use a sixteenth of the heap. */
     private final Semaphore messageResponses =
             new Semaphore(Math.clamp(Runtime.getRuntime().maxMemory() / (256L << 20), 1, 32), true);
@@ -48,10 +50,11 @@ final class QueueHttpRoutes {
 
     private final ListPaginator<QueueView> byAll = byAll();
 
-    QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, String node) {
+    QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, ServerAdmin server) {
         this.broker = broker;
         this.snapshots = snapshots;
-        this.node = node;
+        this.node = server.nodeName();
+        this.provisioning = server.provisioning();
     }
 
     private static ListPaginator<QueueView> byAll() {
@@ -175,7 +178,7 @@ final class QueueHttpRoutes {
         ObjectNode json = ApiJson.object()
                 .put("name", queue.name())
                 .put("vhost", queue.descriptor().virtualHost())
-                .put("type", Objects.toString(spec.arguments().get("x-queue-type"), "classic"))
+                .put("type", spec.type())
                 .put("node", node)
                 .put("durable", spec.durable())
                 .put("auto_delete", spec.autoDelete())
@@ -186,6 +189,10 @@ final class QueueHttpRoutes {
             json.put("owner", queue.descriptor().owner());
         }
         json.set("arguments", ApiJson.map(spec.arguments()));
+        ProvisioningAdmin.AppliedPolicies policies = provisioning.policiesOf(queue.descriptor().virtualHost(), spec);
+        json.put("policy", policies.policy())
+                .put("operator_policy", policies.operatorPolicy())
+                .set("effective_policy_definition", ApiJson.map(policies.definition()));
         json.put("state", queue.state())
                 .put("paused", queue.paused())
                 .put("consumers", queue.consumers())
@@ -235,12 +242,18 @@ final class QueueHttpRoutes {
         if (!exists) {
             ApiException.rejectReservedName(BrokerError.Kind.QUEUE, name);
         }
-        call.await(broker.declareQueue(
-                call.actor(), host,
-                new QueueSpec(
-                        name, call.flag("durable", true), false, call.flag("auto_delete", false),
-                        call.arguments("arguments"))));
+        call.await(broker.declareQueue(call.actor(), host, read(call, name)));
         return ApiResponse.of(exists ? 204 : 201);
+    }
+
+    /** Accepts the queue type as the field {@code type}, which RabbitMQ 3 exports and some tools send. */
+    static QueueSpec read(ApiRequest body, String name) {
+        QueueSpec spec = new QueueSpec(
+                name, body.flag("durable", true), false, body.flag("auto_delete", false), body.arguments("arguments"));
+        String type = body.text("type", "");
+        return spec.arguments().containsKey(QueueSpec.TYPE) || type.isEmpty() || type.equals(spec.type())
+                ? spec
+                : spec.with(QueueSpec.TYPE, type);
     }
 
     private ApiResponse delete(ApiRequest call) {

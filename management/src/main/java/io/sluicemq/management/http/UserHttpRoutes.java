@@ -6,6 +6,7 @@ import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.api.users.UserDirectory;
+import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserView;
 import java.util.ArrayList;
 import java.util.List;
@@ -96,7 +97,7 @@ final class UserHttpRoutes {
         return ApiResponse.of(json(find(call)));
     }
 
-    private static ObjectNode json(UserView user) {
+    static ObjectNode json(UserView user) {
         ObjectNode json = ApiJson.object().put("name", user.name());
         ArrayNode tags = json.putArray("tags");
         if (role(user.tags()).equals(user.role())) {
@@ -114,6 +115,11 @@ final class UserHttpRoutes {
 
     private ApiResponse put(ApiRequest call) {
         boolean exists = users.find(call.path("name")).isPresent();
+        UserChange change = read(call, Map.of());
+        return change(() -> users.put(call.path("name"), change, by(call)), exists ? 204 : 201);
+    }
+
+    static UserChange read(ApiRequest call, Map<UserLimit, Long> limits) {
         String password = call.text("password", null);
         String hash = call.text("password_hash", null);
         Optional<String> plaintext = Optional.ofNullable(password).filter(text -> !text.isEmpty());
@@ -122,10 +128,9 @@ final class UserHttpRoutes {
             throw ApiException.badRequest("expected either password or password_hash, not both");
         }
         List<String> tags = call.json().has("tags") ? tags(call.json().path("tags")) : null;
-        UserChange change = new UserChange(
+        return new UserChange(
                 password == null && hash == null ? null : plaintext, tags == null ? null : role(tags),
-                optionalFlag(call, "loopback_only"), Map.of(), optionalFlag(call, "link"), imported, tags);
-        return change(() -> users.put(call.path("name"), change, by(call)), exists ? 204 : 201);
+                optionalFlag(call, "loopback_only"), limits, optionalFlag(call, "link"), imported, tags);
     }
 
     private static Boolean optionalFlag(ApiRequest call, String name) {
@@ -171,7 +176,7 @@ final class UserHttpRoutes {
 
     // ---- permissions
 
-    private List<ObjectNode> permissionsOf(UserView user) {
+    List<ObjectNode> permissionsOf(UserView user) {
         List<ObjectNode> all = new ArrayList<>();
         for (String host : broker.virtualHosts()) {
             PermissionPatterns patterns = user.permissions().isEmpty() ? ALL : user.permissions().get().get(host);
@@ -234,9 +239,13 @@ final class UserHttpRoutes {
         String host = existingVirtualHost(call);
         UserView user = find(call);
         boolean exists = user.permissions().map(Map::keySet).map(hosts -> hosts.contains(host)).orElse(true);
-        PermissionPatterns patterns = new PermissionPatterns(
-                patterns(call.text("configure")), patterns(call.text("write")), patterns(call.text("read")));
+        PermissionPatterns patterns = readPermissions(call);
         return change(() -> users.grant(user.name(), host, patterns, by(call)), exists ? 204 : 201);
+    }
+
+    static PermissionPatterns readPermissions(ApiRequest call) {
+        return new PermissionPatterns(
+                patterns(call.text("configure")), patterns(call.text("write")), patterns(call.text("read")));
     }
 
     /** Converts a RabbitMQ permission expression to patterns; an empty list matches nothing. */

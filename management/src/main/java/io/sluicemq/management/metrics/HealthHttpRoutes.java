@@ -58,7 +58,8 @@ public final class HealthHttpRoutes {
                 : unavailable("stuck", EnumSet.of(NotReadyReason.LOOPS_STUCK));
     }
 
-    private ApiResponse ready(ApiRequest call) {
+    /** Returns why this node accepts no messages; empty if it does. */
+    Set<NotReadyReason> notReadyReasons() {
         Set<NotReadyReason> causes = EnumSet.noneOf(NotReadyReason.class);
         causes.addAll(server.notReadyReasons());
         if (!causes.contains(NotReadyReason.STOPPING)) {
@@ -70,6 +71,11 @@ public final class HealthHttpRoutes {
                 causes.add(NotReadyReason.MEMORY_SHORTAGE);
             }
         }
+        return causes;
+    }
+
+    private ApiResponse ready(ApiRequest call) {
+        Set<NotReadyReason> causes = notReadyReasons();
         return causes.isEmpty()
                 ? ApiResponse.of(withWarnings("ready", server.storageWarnings()))
                 : unavailable("not ready", causes);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.NotReadyReason;
+import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.UserDirectory;
@@ -48,7 +49,7 @@ class HealthHttpRoutesTest {
                 });
         ServerAdmin server = of(ServerAdmin.class, Map.of(
                 "notReadyReasons", reasons, "storageWarnings", List.of(), "nodeName", "n", "version", "v", "users",
-                of(UserDirectory.class, Map.of())));
+                of(UserDirectory.class, Map.of()), "provisioning", of(ProvisioningAdmin.class, Map.of())));
         HttpApi api = new HttpApi(
                 asked, server, new HealthHttpRoutes(asked, server, Duration.ofMillis(50)).routes(),
                 Duration.ofSeconds(1));

@@ -110,9 +110,11 @@ public final class DeclarationConfigKeys {
             ADDRESS_QUEUE_NAME, ROUTING_TYPE, DURABLE, FILTER, ARGUMENTS);
 
     static final ConfigSectionList SUBSCRIPTIONS = new ConfigSectionList(
-            "subscriptions", "JMS durable subscriptions, which collect messages before their subscriber first connects.",
+            "subscriptions",
+            "JMS durable subscriptions, which collect messages before their subscriber first connects.",
             SUBSCRIPTION_NAME,
-            new ConfigSection("SUBSCRIPTION", "One subscription.", SUBSCRIPTION_NAME, CLIENT_ID, SHARED, FILTER), false);
+            new ConfigSection("SUBSCRIPTION", "One subscription.", SUBSCRIPTION_NAME, CLIENT_ID, SHARED, FILTER),
+            false);
 
     static final ConfigSectionList ADDRESSES = list(
             "addresses", "Topics and their queues. A topic without queues needs no declaration.",

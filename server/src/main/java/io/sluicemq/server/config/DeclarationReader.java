@@ -179,7 +179,8 @@ final class DeclarationReader {
         bindings.add(located(item, exchanges.stream()
                 .filter(exchange -> exchange.name().equals(topic))
                 .findFirst()
-                .map(exchange -> new BindingSpec(topic, queue, false, exchange.type().equals("topic") ? "#" : "", Map.of()))
+                .map(exchange -> new BindingSpec(topic, queue, false, exchange.type().equals("topic") ? "#" : "",
+                        Map.of()))
                 .orElse(new BindingSpec(AddressOperations.TOPIC_EXCHANGE, queue, false, topic, Map.of()))));
     }
 

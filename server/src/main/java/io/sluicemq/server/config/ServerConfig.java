@@ -261,7 +261,8 @@ public record ServerConfig(
         }
         try {
             return user.find(UserConfigKeys.USER_PASSWORD_HASH)
-                    .map(hash -> HashedPassword.importedConfigured(user.get(UserConfigKeys.USER_HASHING_ALGORITHM) + ":" + hash))
+                    .map(hash -> HashedPassword
+                            .importedConfigured(user.get(UserConfigKeys.USER_HASHING_ALGORITHM) + ":" + hash))
                     .orElse(null);
         } catch (IllegalArgumentException e) {
             problems.add(ConfigProblem.of(user.location(UserConfigKeys.USER_PASSWORD_HASH), key,

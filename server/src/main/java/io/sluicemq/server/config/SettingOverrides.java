@@ -147,7 +147,8 @@ public final class SettingOverrides {
     }
 
     /** A configured policy hides a stored one with its name. */
-    private static Map<String, VirtualHostPolicies> policies(Set<String> hosts, ServerConfig base, StoredSettings stored) {
+    private static Map<String, VirtualHostPolicies> policies(Set<String> hosts, ServerConfig base,
+            StoredSettings stored) {
         List<Policy> configured = base.policies();
         Map<String, List<AddressPolicy>> byHost = Stream.concat(
                 configured.stream(),

@@ -83,7 +83,8 @@ public final class SharedConfiguration {
     private static List<DeclaredTopology> withLocations(List<DeclaredTopology> shared, List<DeclaredTopology> local) {
         return shared.stream()
                 .map(entry -> local.stream()
-                        .filter(own -> own.resources().equals(entry.resources()) && own.policies().equals(entry.policies()))
+                        .filter(own -> own.resources().equals(entry.resources())
+                                && own.policies().equals(entry.policies()))
                         .findFirst()
                         .orElse(entry))
                 .toList();

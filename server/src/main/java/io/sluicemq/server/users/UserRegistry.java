@@ -6,6 +6,7 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserChangeException;
+import io.sluicemq.api.users.UserDefinition;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.api.users.UserView;
@@ -30,10 +31,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -327,6 +330,33 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     public void put(String name, UserChange change, String actor) {
         UnaryOperator<StoredUser> update = toUpdate(change);
         change(name, actor, users -> users.with(update.apply(users.find(name).orElseGet(() -> newUser(name)))));
+    }
+
+    @Override
+    public Set<String> configuredNames() {
+        return state.configured.stream().map(UserConfig::name).collect(Collectors.toSet());
+    }
+
+    @Override
+    public List<String> check(List<UserDefinition> definitions) {
+        UserSources now = state;
+        return UserImport.check(definitions, now.configured, now.stored, now.file != null);
+    }
+
+    @Override
+    public void putAll(List<UserDefinition> definitions, String actor) {
+        UsersFile.UsersUpdate update = UserImport.toUpdate(definitions);
+        synchronized (this) {
+            store(actor, users -> UserImport.requireUnique(state.configured, update.apply(users)));
+        }
+    }
+
+    @Override
+    public Map<String, String> passwordHashes() {
+        UsersFileContents stored = state.stored;
+        return Stream.ofNullable(stored).flatMap(each -> each.users().stream())
+                .filter(user -> user.password() != null)
+                .collect(Collectors.toMap(StoredUser::name, user -> user.password().exported()));
     }
 
     /** Hashes the new password, if any, and returns a function that applies the change. */

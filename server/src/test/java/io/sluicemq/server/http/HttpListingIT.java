@@ -227,7 +227,7 @@ class HttpListingIT {
     void shouldExportDefinitions() {
         JsonNode definitions = http.get("/api/definitions").json();
 
-        assertThat(names(definitions.path("queues"))).containsExactly("orders");
+        assertThat(names(definitions.path("queues"))).contains("orders", "many.00");
         assertThat(names(definitions.path("exchanges"))).containsExactly("stocks");
         assertThat(definitions.path("bindings")).hasSize(2);
         assertThat(definitions.path("vhosts")).hasSize(2);

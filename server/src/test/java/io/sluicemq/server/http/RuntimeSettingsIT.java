@@ -7,10 +7,12 @@ import static org.awaitility.Awaitility.await;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.StartupException;
+import io.sluicemq.server.config.StoredSettings;
 import io.sluicemq.server.data.DataDirectoryBackup;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -19,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -75,6 +78,61 @@ class RuntimeSettingsIT {
         channel.waitForConfirmsOrDie();
     }
 
+    private void putPolicy(String name, String pattern, int priority, String definition) {
+        String body = "{'pattern':'%s','apply-to':'all','priority':%d,'definition':{%s}}"
+                .formatted(pattern, priority, definition).replace('\'', '"');
+        assertThat(http.put("/api/policies/%2F/" + name, body).status()).isIn(201, 204);
+        assertThat(http.get("/api/policies/%2F/" + name).http().body()).endsWith(body.substring(1));
+    }
+
+    @Test
+    void shouldApplyPoliciesToExistingQueuesAndKeepThemAfterACrash() throws Exception {
+        restart("data", "");
+        Channel channel = connect("/");
+        fill(channel, "dead", 0, null);
+        fill(channel, "q", 5, Map.of("x-max-length", 9));
+        fill(channel, "idle", 0, null);
+        fill(channel, "ttl", 1, null);
+
+        putPolicy("low", "q", 0, "'max-length':1");
+        assertThat(channel.messageCount("q")).isOne();
+        putPolicy("high", "^q", 1, "'max-length':2,'dead-letter-exchange':'','dead-letter-routing-key':'dead'");
+        putPolicy("quorum-only", "^q", 2, "'max-length':0,'delivery-limit':1");
+        fill(channel, "q", 4, Map.of("x-max-length", 9));
+        Awaitility.await().until(() -> channel.messageCount("dead") == 3);
+        putPolicy("high", "^q", 1, "'max-length':2,'overflow':'reject-publish'");
+        channel.basicPublish("", "q", null, new byte[1]);
+        assertThat(channel.waitForConfirms()).isFalse();
+        putPolicy("idle", "^idle$", 0, "'expires':1");
+        Awaitility.await().until(() -> http.get("/api/queues/%2F/idle").status() == 404);
+        putPolicy("ttl", "^ttl$", 0, "'message-ttl':1");
+        fill(channel, "ttl", 2, null);
+        Awaitility.await().until(() -> channel.messageCount("ttl") == 1);
+        putPolicy("later", "^later$", 0, "'message-ttl':1000");
+        fill(channel, "later", 1, null);
+        putPolicy("unrouted", "^amq.direct$", 1, "'alternate-exchange':'amq.fanout'");
+        channel.queueBind("dead", "amq.fanout", "");
+
+        restoreBackup("");
+        Channel restored = connect("/");
+        restored.basicPublish("amq.direct", "unbound", null, new byte[1]);
+        Awaitility.await().until(() -> restored.messageCount("later") == 0 && restored.messageCount("dead") == 4);
+        assertThat(http.get("/api/queues/%2F/q").json().path("policy").asString()).isEqualTo("high");
+        assertThat(http.delete("/api/policies/%2F/low").status()).isEqualTo(204);
+        assertThat(http.delete("/api/policies/%2F/high").status()).isEqualTo(204);
+        fill(restored, "q", 10, Map.of("x-max-length", 9));
+        assertThat(restored.messageCount("q")).isEqualTo(9);
+    }
+
+    @Test
+    void shouldLoadSettingsWithoutPolicies() {
+        StoredSettings stored = StoredSettings.parse("""
+                {"format": 1, "configuration": {}, "virtual-hosts": {"a": {"description": "", "tags": []}},
+                 "address-settings": {}, "virtual-host-limits": {}}""");
+
+        assertThat(stored.virtualHosts()).containsEntry("a", VirtualHostMetadata.NONE);
+    }
+
     private int queueLimit() {
         return http.get("/api/queues/shop/q").json().at("/limits/max_messages").asInt(-1);
     }
@@ -95,7 +153,8 @@ class RuntimeSettingsIT {
         assertThat(connect("shop").messageCount("q")).isEqualTo(2);
         assertThat(connect("/").messageCount("q")).isEqualTo(3);
         JsonNode shop = http.get("/api/vhosts/shop").json();
-        assertThat(shop.path("metadata").toString()).isEqualTo("{\"description\":\"Shop\",\"tags\":[\"a\",\"b\"]}");
+        assertThat(shop.path("metadata").toString())
+                .isEqualTo("{\"description\":\"Shop\",\"tags\":[\"a\",\"b\"],\"default_queue_type\":\"classic\"}");
         assertThat(shop.at("/limits/max_size_bytes").asInt()).isEqualTo(100_001);
         assertThat(queueLimit()).isEqualTo(7);
 

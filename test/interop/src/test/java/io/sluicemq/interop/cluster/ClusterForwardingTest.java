@@ -87,6 +87,7 @@ class ClusterForwardingTest {
         return http.send(
                 HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + cluster.httpPort("b") + path))
                         .header("Authorization", "Basic " + login)
+                        .header("Content-Type", "application/json")
                         .method(method, HttpRequest.BodyPublishers.ofString(body))
                         .build(),
                 HttpResponse.BodyHandlers.ofString());
@@ -121,6 +122,26 @@ class ClusterForwardingTest {
         assertThatThrownBy(() -> AdminSocketClient.request(cluster.data("b"), command.put("command", "x"), TIMEOUT))
                 .hasMessageContaining("unknown command 'x'");
         assertThatThrownBy(cluster.node("b")::counters).hasMessageContaining("the leader is a");
+    }
+
+    @Test
+    void shouldReplicateDeclarationsAndImportedPolicies() throws Exception {
+        cluster.rootKeys += "declarations: [{virtual-host: /, queues: [{name: declared}, {name: deleted}]}]\n";
+        cluster.writeConfig("b");
+        assertThat(cluster.node("b").reload().applied()).containsExactly("declarations");
+        assertThat(askFollower("DELETE", "/api/queues/%2F/deleted", "guest", "").statusCode()).isEqualTo(204);
+        assertThat(askFollower("POST", "/api/definitions/%2F", "guest", """
+                {"policies": [{"name": "p", "pattern": "^declared$", "definition": {"max-length": 1}}]}
+                """).statusCode()).isEqualTo(204);
+        assertThat(askFollower("GET", "/api/health/checks/is-in-service", "guest", "").statusCode()).isEqualTo(200);
+
+        cluster.lead("c");
+
+        Channel channel = cluster.connect("c").createChannel();
+        publish(channel, "declared", "dropped");
+        publish(channel, "declared", "kept");
+        assertThat(drain(channel, "declared")).containsExactly("kept");
+        assertThat(channel.messageCount("deleted")).isZero();
     }
 
     @Test

@@ -1,0 +1,46 @@
+package io.sluicemq.api.admin;
+
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** Policies, and changes to many run-time settings at once. Changes block, so do not call them on an event loop. */
+public interface ProvisioningAdmin {
+
+    /**
+     * Settings to add or replace.
+     *
+     * @param virtualHostLimits values by virtual host and configuration key; negative for unlimited
+     * @param addressSettings values by pattern and configuration key
+     */
+    record SettingDefinitions(
+            Map<String, VirtualHostMetadata> virtualHosts,
+            Map<String, Map<String, Long>> virtualHostLimits,
+            Map<String, Map<String, String>> addressSettings,
+            List<Policy> policies) {}
+
+    /** The policies that apply to a resource, and their combined definition. */
+    record AppliedPolicies(@Nullable String policy, @Nullable String operatorPolicy, Map<String, Object> definition) {}
+
+    /** Returns a virtual host's configured and stored policies and operator policies, highest priority first. */
+    List<Policy> policies(String virtualHost);
+
+    AppliedPolicies policiesOf(String virtualHost, QueueSpec queue);
+
+    AppliedPolicies policiesOfExchange(String virtualHost, String exchange);
+
+    /** Returns the reasons for which {@link #define} would fail. */
+    List<String> check(SettingDefinitions definitions);
+
+    /**
+     * Stores and applies all settings, or none.
+     *
+     * @throws IllegalArgumentException if one is invalid, or would change a configured policy
+     * @throws IllegalStateException if they cannot be stored
+     */
+    void define(AdminCaller caller, SettingDefinitions definitions);
+
+    /** @throws IllegalStateException if the policy is in the configuration, or the change cannot be stored */
+    void deletePolicy(AdminCaller caller, Policy policy);
+}

@@ -1,0 +1,76 @@
+package io.sluicemq.server;
+
+import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.ProvisioningAdmin;
+import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
+import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.broker.capacity.AddressPolicy;
+import io.sluicemq.broker.capacity.VirtualHostPolicies;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** Reads and changes the policies and other {@link SharedSettings} of this process. Thread-safe. */
+record LocalProvisioningAdmin(SharedSettings settings) implements ProvisioningAdmin {
+
+    private VirtualHostPolicies of(String virtualHost) {
+        return settings.effectiveConfig().addressSettings().policiesOf(virtualHost);
+    }
+
+    @Override
+    public List<Policy> policies(String virtualHost) {
+        return of(virtualHost).policies().stream().map(AddressPolicy::source).toList();
+    }
+
+    @Override
+    public AppliedPolicies policiesOf(String virtualHost, QueueSpec queue) {
+        return applied(of(virtualHost).of(queue));
+    }
+
+    @Override
+    public AppliedPolicies policiesOfExchange(String virtualHost, String exchange) {
+        return applied(of(virtualHost).ofExchange(exchange));
+    }
+
+    private static AppliedPolicies applied(List<AddressPolicy> policies) {
+        Map<Boolean, String> names = new HashMap<>();
+        Map<String, Object> definition = new TreeMap<>();
+        for (AddressPolicy each : policies.reversed()) {
+            names.put(each.source().operator(), each.source().name());
+            each.source().definition()
+                    .forEach((key, value) -> definition.merge(key, value, VirtualHostPolicies::stricter));
+        }
+        return new AppliedPolicies(names.get(false), names.get(true), definition);
+    }
+
+    @Override
+    public List<String> check(SettingDefinitions definitions) {
+        return settings.check(definitions);
+    }
+
+    @Override
+    public void define(AdminCaller caller, SettingDefinitions definitions) {
+        settings.define(definitions);
+        String actor = caller.toString();
+        definitions.virtualHosts().keySet()
+                .forEach(name -> AuditLogger.logChange(LogEvent.VIRTUAL_HOST_AUDIT, actor,
+                        "defined vhost '" + name + "'"));
+        definitions.virtualHostLimits().forEach((name, limits) -> AuditLogger.logChange(
+                LogEvent.LIMITS_SET, actor, "set limits of vhost '" + name + "': " + limits));
+        definitions.addressSettings().forEach((match, limits) -> AuditLogger.logChange(
+                LogEvent.LIMITS_SET, actor, "set limits of addresses '" + match + "': " + limits));
+        definitions.policies().forEach(policy -> AuditLogger.logChange(
+                LogEvent.LIMITS_SET, actor,
+                "set " + policy + " for '" + policy.pattern() + "': " + policy.definition()));
+    }
+
+    @Override
+    public void deletePolicy(AdminCaller caller, Policy policy) {
+        settings.deletePolicy(policy);
+        AuditLogger.logChange(LogEvent.LIMITS_SET, caller.toString(), "deleted " + policy);
+    }
+}
