@@ -14,8 +14,8 @@ import java.util.stream.Stream;
 
 /** The resources that a broker process holds after a round of a soak test. */
 record ResourceSample(int round, String role, double heapMib, double directMib, double files, double diskMib) {
-    /** The JVM option that a sampled process needs. */
-    static final String JVM_OPTION = "-XX:NativeMemoryTracking=summary";
+    /** For a sampled process. Without the second, the serial collector leaves gaps that count as live objects. */
+    static final List<String> JVM_OPTIONS = List.of("-XX:NativeMemoryTracking=summary", "-XX:MarkSweepDeadRatio=0");
 
     private static final Pattern LIVE_HEAP = Pattern.compile("(?m)^Total\\s+\\d+\\s+(\\d+)\\s*$");
 

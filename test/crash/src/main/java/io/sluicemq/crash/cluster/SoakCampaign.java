@@ -91,7 +91,7 @@ public final class SoakCampaign implements Callable<Integer> {
         for (String node : ClusterProcesses.NODES) {
             Files.writeString(cluster.config(node), bridge, StandardOpenOption.APPEND);
         }
-        cluster.useCommand(KillableBrokerProcess.uncachedCommand(ResourceSample.JVM_OPTION));
+        cluster.useCommand(KillableBrokerProcess.uncachedCommand(ResourceSample.JVM_OPTIONS.toArray(String[]::new)));
         cluster.start(ClusterProcesses.REMOTE);
         cluster.startAll();
         cluster.initialize();
