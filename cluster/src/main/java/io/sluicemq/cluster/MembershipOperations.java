@@ -77,7 +77,16 @@ final class MembershipOperations {
         }
         LogEvent.CLUSTER_MEMBERSHIP_CHANGED.log(LOG, "Created cluster {}", local.report().clusterId());
         changes.await(this::knowsLeader, electionWait.multipliedBy(6), "the new cluster has not elected a leader");
-        joiners.forEach(node -> execute(Operation.ADD, node));
+        for (String node : joiners) {
+            try {
+                execute(Operation.ADD, node);
+            } catch (IllegalStateException | ClusterUnavailableException e) {
+                throw new ClusterUnavailableException(
+                        "the cluster was created, but node " + node + " and later nodes may still need"
+                                + " 'sluicemq cluster add': " + e.getMessage(),
+                        e);
+            }
+        }
     }
 
     private boolean awaitsJoining(String node) {
