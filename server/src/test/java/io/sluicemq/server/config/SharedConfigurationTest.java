@@ -52,7 +52,7 @@ class SharedConfigurationTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"[]", ""})
-    void shouldGrantNothingForEmptyPermissionsOnAnyNode(String empty) {
+    void shouldGrantNothingForEmptyPermissionsOnAnyNode(String empty) throws Exception {
         List<ConfigProblem> problems = new ArrayList<>();
         ConfigValues own = YamlConfigReader.read("users:\n- name: ann\n  password: espresso\n  permissions: " + empty,
                 "own", ServerConfigKeys.ROOT, problems);
