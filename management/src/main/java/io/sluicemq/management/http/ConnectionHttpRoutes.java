@@ -87,6 +87,8 @@ final class ConnectionHttpRoutes {
                         this::one),
                 HttpRoute.delete("/api/connections/{name}", AdminRole.OPERATOR,
                         "Closes a connection; the X-Reason header is sent to the client", this::close),
+                HttpRoute.get("/api/connections/username/{name}", AdminRole.MONITOR, "The connections of a user",
+                        this::ofUser).paged(),
                 HttpRoute.get("/api/connections/{name}/channels", AdminRole.MONITOR,
                         "The channels or sessions of a connection",
                         this::channelsOf),
@@ -115,6 +117,12 @@ final class ConnectionHttpRoutes {
 
     private ApiResponse all(ApiRequest call) {
         return connections.page(call, visible(call)).toResponse(this::json, ColumnSelection.of(call));
+    }
+
+    private ApiResponse ofUser(ApiRequest call) {
+        List<ConnectionView> found =
+                visible(call).stream().filter(each -> each.user().equals(call.path("name"))).toList();
+        return connections.page(call, found).toResponse(this::json, ColumnSelection.of(call));
     }
 
     private ApiResponse ofHost(ApiRequest call) {

@@ -201,6 +201,8 @@ class HttpListingIT {
         assertThat(consumer.path("ack_required").asBoolean()).isTrue();
         assertThat(http.get("/api/consumers/other").json()).isEmpty();
         assertThat(http.get("/api/vhosts/other/connections").json()).isEmpty();
+        assertThat(names(http.get("/api/connections/username/guest").json())).containsExactly(name);
+        assertThat(http.get("/api/connections/username/nobody").json()).isEmpty();
         assertThat(http.get("/api/connections/nobody").status()).isEqualTo(404);
     }
 
