@@ -128,7 +128,9 @@ final class BrokerHttpRoutes {
     /** Reads a virtual host's attributes from the body or its {@code metadata}; absent ones are unchanged. */
     static VirtualHostMetadata metadata(ApiRequest call, VirtualHostMetadata current) {
         VirtualHostMetadata before =
-                call.json().path("metadata") instanceof ObjectNode inner ? metadata(call.withBody(inner), current) : current;
+                call.json().path("metadata") instanceof ObjectNode inner
+                        ? metadata(call.withBody(inner), current)
+                        : current;
         for (String unsupported : List.of("tracing", "protected_from_deletion")) {
             if (call.flag(unsupported, false)) {
                 throw ApiException.badRequest(unsupported + " is not supported");
