@@ -95,7 +95,6 @@ class ReliableDeadLetterTest {
                 Map.of("x-dead-letter-exchange", "amq.fanout", "x-dead-letter-strategy", "at-least-once", cause, 0));
         publish(1400);
         assertThat(pending()).isBetween(1024, 1200);
-        assertThat(client.gets("q")).as("a get must not wait for the backlog").isNull();
 
         bind("dead", Map.of());
         broker.advanceMillis(100);

@@ -107,7 +107,6 @@ public final class Dispatcher {
             return;
         }
         if (suspended || dequeue.isDeadLetterBacklogFull()) {
-            serveGets();
             drains.check();
             return; // resumed when the dead-letter backlog shrinks
         }

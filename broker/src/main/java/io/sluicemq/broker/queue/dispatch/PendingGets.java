@@ -65,12 +65,13 @@ final class PendingGets {
     /** Completes the pending gets whose result is known. */
     void serve() {
         while (!gets.isEmpty()) {
-            if (!queue.isRemoved() && dispatcher.isSuspended()) {
-                return;
+            boolean removed = queue.isRemoved();
+            if (!removed && (dispatcher.isSuspended() || dequeue.isDeadLetterBacklogFull())) {
+                return; // resumed when the dead-letter backlog shrinks
             }
             QueueConsumer receiver = gets.peek().receiver;
             QueueEntry entry = null;
-            if (!isUnavailable()) {
+            if (!removed && ready.size() > 0) {
                 if (receiver.isScanPending()) {
                     return;
                 }
@@ -83,7 +84,7 @@ final class PendingGets {
                 receiver.scans = true;
             } else if (entry != null) {
                 complete(entry, pending::remove);
-            } else if (isUnavailable() || receiver.scans && !receiver.isScanPending()) {
+            } else if (removed || ready.size() == 0 || receiver.scans && !receiver.isScanPending()) {
                 gets.poll().ifEmpty.run();
             } else if (receiver.scans) {
                 dispatcher.dispatch(); // starts the scan's read
@@ -93,11 +94,6 @@ final class PendingGets {
                 return;
             }
         }
-    }
-
-    /** The dead-letter backlog may stay full indefinitely, and a waiting get would block the client's channel. */
-    private boolean isUnavailable() {
-        return queue.isRemoved() || ready.size() == 0 || dequeue.isDeadLetterBacklogFull();
     }
 
     private void complete(QueueEntry entry, Consumer<QueueEntry> removeFromReady) {
