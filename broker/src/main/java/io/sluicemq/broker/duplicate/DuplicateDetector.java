@@ -131,6 +131,11 @@ public final class DuplicateDetector {
         }
 
         @Override
+        public boolean mayBeRejected() {
+            return mayBeRejected;
+        }
+
+        @Override
         public void onStored(int queues) {
             message.duplicateId(null);
             message = null;

@@ -48,9 +48,13 @@ public record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
         BrokerError error = null;
         if (completion instanceof StreamCompletion link && link.isPromised()) {
             queue.enqueuePromised(List.of(new PromisedMessage(message, own, share)), reserved);
-        } else {
-            error = queue.enqueue(message, own, share, reserved, producer);
-        }
+        } else
+            if (completion instanceof StreamCompletion once && !once.mayBeRejected()
+                    && queue.options().rejectsOverflow()) {
+                        queue.enqueueIgnoringLengthLimit(List.of(new PromisedMessage(message, own, share)), reserved);
+                    } else {
+                        error = queue.enqueue(message, own, share, reserved, producer);
+                    }
         home.memory.holders().onEnqueued(queue);
         if (completion != null) {
             if (error == null) {

@@ -16,6 +16,12 @@ public abstract class StreamCompletion extends Completion {
     /** Returns whether the target queue has promised capacity under its length limit. Called on the queue's loop. */
     public abstract boolean isPromised();
 
+    /**
+     * Returns whether a length limit may reject the message after {@link #onStored}. If not, a limit that a policy has
+     * added since the message was routed does not apply to it. Called on the queue's loop.
+     */
+    public abstract boolean mayBeRejected();
+
     /** The message was admitted and, if durable, appended. It is about to be passed to this number of queues. */
     public abstract void onStored(int queues);
 }

@@ -359,6 +359,11 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         }
 
         @Override
+        public boolean mayBeRejected() {
+            return queue == null;
+        }
+
+        @Override
         public void onStored(int queues) {
             stored = true;
             enqueued = queues > 0;

@@ -673,6 +673,10 @@ public final class Queue implements QueueContext {
     /** Adds a transaction's messages after a {@link #promise}; {@code reserved} is as for {@link #enqueue}. */
     public void enqueuePromised(List<CommittedMessage> messages, boolean reserved) {
         withdraw(messages);
+        enqueueIgnoringLengthLimit(messages, reserved);
+    }
+
+    public void enqueueIgnoringLengthLimit(List<CommittedMessage> messages, boolean reserved) {
         enqueueHandler.enqueuePromised(messages, durable, reserved);
     }
 

@@ -5,8 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
+import io.sluicemq.api.admin.Policy;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.capacity.AddressPolicy;
 import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.capacity.SlowConsumerTopicRules;
+import io.sluicemq.broker.capacity.VirtualHostPolicies;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
@@ -117,6 +121,26 @@ class InboundStreamTest {
         crash(false);
         assertThat(open().mark()).isEqualTo(1);
         open().publishes(4).result();
+    }
+
+    @Test
+    void shouldKeepAMessageInFlightWhenAPolicyAddsALengthLimit() {
+        client.declaresDurable("q", Map.of());
+        TestInboundStream stream = open();
+        stream.publishes(1).result();
+        limitToOneMessage(AddressFullPolicy.BLOCK);
+        RecordingCallback<Void> blocked = stream.publishes(2);
+        assertThat(blocked.done).isFalse();
+
+        AddressPolicy policy = new AddressPolicy(new Policy("/", "p", false, "q", "queues", 0, Map.of()), _ -> true,
+                Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
+        broker.engine.addressSettings(new AddressSettings(List.of(), SlowConsumerTopicRules.NONE,
+                Map.of("/", new VirtualHostPolicies(List.of(policy), "classic"))));
+        broker.settle();
+
+        blocked.result();
+        assertThat(open().publishes(3).error()).isInstanceOf(BrokerError.LimitReached.class);
+        assertThat(client.consumes("q", 0).texts()).containsExactly("m1", "m2");
     }
 
     @Test
