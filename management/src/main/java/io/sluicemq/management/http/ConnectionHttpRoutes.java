@@ -89,6 +89,9 @@ final class ConnectionHttpRoutes {
                         "Closes a connection; the X-Reason header is sent to the client", this::close),
                 HttpRoute.get("/api/connections/username/{name}", AdminRole.MONITOR, "The connections of a user",
                         this::ofUser).paged(),
+                HttpRoute.delete("/api/connections/username/{name}", AdminRole.OPERATOR,
+                        "Closes the connections of a user; the X-Reason header is sent to the clients",
+                        this::closeOfUser),
                 HttpRoute.get("/api/connections/{name}/channels", AdminRole.MONITOR,
                         "The channels or sessions of a connection",
                         this::channelsOf),
@@ -197,15 +200,27 @@ final class ConnectionHttpRoutes {
 
     private ApiResponse close(ApiRequest call) {
         ConnectionView connection = find(call);
+        if (!close(call, connection)) {
+            throw ApiException.notFound("connection '" + connection.name() + "' is already closed");
+        }
+        return ApiResponse.of(204);
+    }
+
+    private ApiResponse closeOfUser(ApiRequest call) {
+        visible(call, call.await(broker.connections())).stream()
+                .filter(each -> each.user().equals(call.path("name")))
+                .forEach(each -> close(call, each));
+        return ApiResponse.of(204);
+    }
+
+    /** Returns false if the connection is already closed. */
+    private boolean close(ApiRequest call, ConnectionView connection) {
         String reason = call.header("X-Reason");
         if (reason == null || reason.isBlank()) {
             reason = "closed by an operator";
         }
         String truncated = reason.length() > MAX_REASON_LENGTH ? reason.substring(0, MAX_REASON_LENGTH) : reason;
-        if (!call.await(broker.closeConnection(call.actor(), connection.name(), truncated))) {
-            throw ApiException.notFound("connection '" + connection.name() + "' is already closed");
-        }
-        return ApiResponse.of(204);
+        return call.await(broker.closeConnection(call.actor(), connection.name(), truncated));
     }
 
     // ---- channels
