@@ -102,12 +102,19 @@ final class ActiveMqTranslator {
     }
 
     private static List<String> names(SourceNode destination) {
-        return destination.get("physicalName", "name").words();
+        return withoutOptions(destination.get("physicalName", "name"));
+    }
+
+    /** Reads the names of {@code a,b?consumer.exclusive=true}, and adds the options to the node as children. */
+    private static List<String> withoutOptions(SourceNode name) {
+        String[] parts = name.text().split("\\?", 2);
+        SourceUri.addParameters(name, parts.length == 2 ? parts[1] : null);
+        return Stream.of(parts[0].split(",")).map(String::strip).filter(word -> !word.isEmpty()).toList();
     }
 
     /** Translates a destination, which may be a composite, to patterns. */
     static List<String> patterns(SourceNode name) {
-        return name.words().stream().map(text -> {
+        return withoutOptions(name).stream().map(text -> {
             if (text.contains("#")) {
                 throw name.unsupported("'#' is a wildcard in SluiceMQ");
             }
@@ -150,7 +157,7 @@ final class ActiveMqTranslator {
     }
 
     private void compositeTopic(SourceNode topic) {
-        OutputNode queues = config.address(topic.get("name").text()).at("queues");
+        OutputNode queues = config.address(topic.get("name").resourceName()).at("queues");
         for (String kind : List.of("queue", "filteredDestination")) {
             topic.each("forwardTo/" + kind, target -> {
                 String name = target.find("physicalName", "queue")

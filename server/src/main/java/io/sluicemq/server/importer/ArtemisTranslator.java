@@ -99,7 +99,7 @@ final class ArtemisTranslator {
             Stream.of("user", "defaultuser").forEach(name -> scope.each(name, this::user));
             Stream.of("queues/queue", "queue", "jms-queue").forEach(path -> scope.each(path, this::standaloneQueue));
             Stream.of("topic", "jms-topic").forEach(path -> scope.each(path,
-                    topic -> config.address(withoutPrefix(topic.get("name").text()))));
+                    topic -> config.address(withoutPrefix(topic.get("name").resourceName()))));
         }
         each("acceptors", "acceptor", this::acceptor);
         each("addresses", "address", this::address);
@@ -146,7 +146,7 @@ final class ArtemisTranslator {
         if (!node.text().isEmpty()) {
             SourceUri uri = SourceUri.parse(node, node.text());
             return new SourceUri(uri.scheme(), null, null, node.text("host", uri.host()),
-                    node.find("port").map(port -> (int) port.number()).orElse(uri.portOr(61616)), null);
+                    node.find("port").map(SourceNode::port).orElse(uri.portOr(61616)), null);
         }
         node.each("param", param -> {
             String key = param.get("key").text().replaceFirst("^hornetq\\.remoting\\.netty\\.", "");
@@ -157,7 +157,7 @@ final class ArtemisTranslator {
         });
         String factory = node.get("factory-class").text();
         return new SourceUri(factory.contains("InVM") ? "vm" : "tcp", null, null, node.text("host", "localhost"),
-                node.find("port").map(port -> (int) port.number()).orElse(factory.contains("hornetq") ? 5445 : 61616),
+                node.find("port").map(SourceNode::port).orElse(factory.contains("hornetq") ? 5445 : 61616),
                 null);
     }
 
@@ -189,7 +189,7 @@ final class ArtemisTranslator {
     }
 
     private void address(SourceNode address) {
-        String name = withoutPrefix(address.get("name").text());
+        String name = withoutPrefix(address.get("name").resourceName());
         boolean onlyQueue = address.all("anycast/queue").size() == 1;
         address.each("anycast/queue", queue -> queue(queue, name, "anycast", onlyQueue));
         address.each("multicast/queue", queue -> queue(queue, name, "multicast", false));
@@ -204,7 +204,7 @@ final class ArtemisTranslator {
     /** A JMS queue, or a core queue that names its address. */
     private void standaloneQueue(SourceNode queue) {
         String name = withoutPrefix(queue.get("name").text());
-        String address = withoutPrefix(queue.text("address", name));
+        String address = withoutPrefix(queue.find("address").map(SourceNode::resourceName).orElse(name));
         queue(queue, address, address.equals(name) ? "anycast" : "multicast", true);
     }
 

@@ -131,8 +131,8 @@ final class ImportedConfig {
             }
             for (ConfigProblem problem : problems) {
                 OutputNode.Line line = lines.get(Math.clamp(problem.location().line() - 1L, 0, lines.size() - 1));
-                // The indexes in a key path refer to the output, which the reader of the report has not seen yet.
-                String reason = problem.message().replaceAll("\\[\\d+]", "");
+                // Indexes and line numbers refer to the output, which the reader of the report has not seen yet.
+                String reason = problem.message().replaceAll("\\[\\d+]|, first on line \\d+", "");
                 if (line.text().startsWith("#") || !line.node().disable(reason)) {
                     report.add(new ImportNote(problem.location(), ImportNote.Kind.ERROR, "", reason));
                     return "";

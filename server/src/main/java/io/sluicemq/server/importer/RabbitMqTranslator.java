@@ -46,7 +46,7 @@ final class RabbitMqTranslator {
     }
 
     void translate() {
-        each("vhosts", host -> config.virtualHost(host.get("name").text()));
+        each("vhosts", host -> config.virtualHost(host.get("name").resourceName()));
         each("users", this::user);
         each("permissions", this::permission);
         users.forEach((name, user) -> {
@@ -63,7 +63,7 @@ final class RabbitMqTranslator {
     }
 
     private String host(SourceNode node) {
-        return config.virtualHost(node.text("vhost", ImportedConfig.DEFAULT_HOST));
+        return config.virtualHost(node.find("vhost").map(SourceNode::resourceName).orElse(ImportedConfig.DEFAULT_HOST));
     }
 
     private static Object limit(SourceNode node) {
@@ -203,13 +203,18 @@ final class RabbitMqTranslator {
             }
             switch (PolicyMapper.supportOf(key.name())) {
                 case APPLIED -> definition.put(key.name(), key.json());
-                case NO_EFFECT -> key.skip(Kind.NOT_NEEDED, "SluiceMQ stores and replicates all queues in one way");
+                case NO_EFFECT -> {
+                    // Keys such as ha-mode still decide to which types of queue the policy applies.
+                    definition.put(key.name(), key.json());
+                    key.skip(Kind.NOT_NEEDED, "SluiceMQ stores and replicates all queues in one way");
+                }
                 case UNSUPPORTED -> key.skip(Kind.UNSUPPORTED, "SluiceMQ has no equivalent");
             }
         }
         if (definition.isEmpty()) {
             // The policy must remain, because it keeps those with a lower priority from applying.
-            definition.put("queue-mode", "default");
+            // This key has no effect and, unlike queue-mode, excludes no type of queue.
+            definition.put("queue-leader-locator", "client-local");
         }
         String name = source.get("name").text();
         config.declarations(host(source), list).append(name, new OutputNode(source).put("name", name)

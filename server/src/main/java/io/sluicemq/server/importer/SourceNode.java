@@ -3,6 +3,8 @@ package io.sluicemq.server.importer;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.server.importer.ImportNote.Kind;
+import java.math.BigInteger;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -25,7 +27,8 @@ final class SourceNode {
 
     private static final Pattern PLACEHOLDER = Pattern.compile("\\$\\{([^${}:]+)(?::-?([^{}]*))?}");
     private static final int MAX_PLACEHOLDERS = 100;
-    private static final Pattern SIZE = Pattern.compile("(?i)(-?\\d{1,18})\\s*([kmgt]?)i?b?");
+    private static final int MAX_NAME_BYTES = 255;
+    private static final Pattern SIZE = Pattern.compile("(?i)(-?\\d{1,19})\\s*([kmgt]?)i?b?");
     private static final List<String> IDENTIFIERS = List.of("name", "match", "key", "type", "queue", "topic", "id",
             "user", "destination");
 
@@ -194,6 +197,14 @@ final class SourceNode {
         return find(child).map(SourceNode::text).orElse(otherwise);
     }
 
+    /** Reads the name of a virtual host or an address, which cannot be commented out alone. */
+    String resourceName() {
+        if (!text().matches("\\P{Cc}+") || text().getBytes(StandardCharsets.UTF_8).length > MAX_NAME_BYTES) {
+            throw invalid("a name of 1 to " + MAX_NAME_BYTES + " bytes without control characters");
+        }
+        return text();
+    }
+
     String password() {
         if (text().startsWith("ENC(")) {
             throw unsupported("the password is hashed or masked; put it in plain text, or add the entry by hand");
@@ -214,6 +225,13 @@ final class SourceNode {
         }
     }
 
+    int port() {
+        if (number() < 0 || number() > 65_535) {
+            throw invalid("a port from 0 to 65535");
+        }
+        return (int) number();
+    }
+
     double decimal() {
         if (!text().matches("\\d{1,9}(\\.\\d+)?")) {
             throw invalid("a number such as 1.5");
@@ -226,9 +244,9 @@ final class SourceNode {
         Matcher size = SIZE.matcher(text().strip());
         if (size.matches()) {
             int shift = size.group(2).isEmpty() ? 0 : 10 + 10 * "kmgt".indexOf(size.group(2).toLowerCase(Locale.ROOT));
-            long amount = Long.parseLong(size.group(1));
-            if (amount << shift >> shift == amount) {
-                return amount << shift;
+            BigInteger amount = new BigInteger(size.group(1)).shiftLeft(shift);
+            if (amount.bitLength() < Long.SIZE) {
+                return amount.longValue();
             }
         }
         throw invalid("a size such as 1048576 or 10MB");
@@ -257,7 +275,11 @@ final class SourceNode {
             return children.stream().map(SourceNode::json).toList();
         }
         Map<String, Object> members = new LinkedHashMap<>();
-        children.forEach(child -> members.put(child.name, child.json()));
+        for (SourceNode child : children) {
+            if (members.put(child.name, child.json()) != null) {
+                child.approximated("replaces an earlier member with the same name");
+            }
+        }
         return members;
     }
 
@@ -298,7 +320,7 @@ final class SourceNode {
         }
         if (selected && (read || value == null)) {
             children.forEach(child -> child.report(report));
-        } else if (value != null || !children.isEmpty() || !(array || name.endsWith("s"))) { // not an empty list
+        } else if (value != null || !children.isEmpty() || !(array || name.matches(".*[^s]s"))) { // not an empty list
             report.add(SkippedSettingReasons.of(name, location, path()).orElseGet(this::unknown));
         }
     }

@@ -9,11 +9,13 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.StringReader;
+import java.io.UnsupportedEncodingException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
@@ -48,6 +50,7 @@ final class SourceParser {
     record SourceFile(Path path, Format format, SourceNode root) {}
 
     private static final int MAX_FILE_BYTES = 64 << 20;
+    private static final int MAX_INCLUDES = 1000;
     private static final String WRAPPER = "sluicemq-fragment";
 
     private final Path file;
@@ -62,11 +65,15 @@ final class SourceParser {
     static SourceFile parse(Path file, Map<String, String> properties, List<ImportNote> errors) {
         SourceParser parser = new SourceParser(file, errors);
         byte[] bytes = parser.read();
+        // Dropping byte order marks and zero bytes also reveals the first character of UTF-16.
+        String start = new String(bytes, ISO_8859_1).replaceFirst("^[\\s\\x00\\xef\\xbb\\xbf\\xfe\\xff]+", "");
         Format format = file.toString().endsWith(".properties")
                 ? Format.PROPERTIES
-                : new String(bytes, UTF_8).replace('\uFEFF', ' ').stripLeading().startsWith("{")
-                        ? Format.JSON
-                        : Format.XML;
+                : start.startsWith("{") ? Format.JSON : Format.XML;
+        if (format == Format.XML && !start.startsWith("<")) {
+            parser.error(1,
+                    start.isEmpty() ? "the file is empty" : "expected XML, a JSON object or a .properties file");
+        }
         SourceNode root = SourceNode.document(file.toString(), format == Format.XML ? properties : null);
         switch (format) {
             case PROPERTIES -> parser.properties(bytes, root);
@@ -78,13 +85,14 @@ final class SourceParser {
 
     /** Replaces each XInclude element below {@code node} by the local file that it names. */
     static void include(SourceNode node, List<ImportNote> errors) {
-        include(node, new HashSet<>(), errors);
+        include(node, new HashSet<>(), new ArrayList<>(), errors);
     }
 
-    private static void include(SourceNode node, Set<Path> included, List<ImportNote> errors) {
+    /** @param open the included files that enclose {@code node} */
+    private static void include(SourceNode node, Set<Path> open, List<Path> included, List<ImportNote> errors) {
         for (SourceNode child : node.peek()) {
             if (!child.name().equals("include") || !child.has("href")) {
-                include(child, included, errors);
+                include(child, open, included, errors);
                 continue;
             }
             child.translate(include -> {
@@ -93,13 +101,17 @@ final class SourceParser {
                 if (href.contains("://") || !include.text("parse", "xml").equals("xml")
                         || !Files.isRegularFile(target)) {
                     throw include.unsupported("not a local XML file; pass a copy of it as another argument");
-                } else if (!included.add(target.toAbsolutePath())) {
-                    throw include.invalid("a file that is not already included");
+                } else if (included.size() == MAX_INCLUDES) {
+                    throw include.invalid("at most " + MAX_INCLUDES + " includes");
+                } else if (!open.add(target.toAbsolutePath())) {
+                    throw include.invalid("a file that does not include itself");
                 }
+                included.add(target);
                 SourceParser parser = new SourceParser(target, errors);
                 int before = node.peek().size();
                 parser.xml(parser.read(), node);
-                node.peek().stream().skip(before).forEach(added -> include(added, included, errors));
+                node.peek().stream().skip(before).forEach(added -> include(added, open, included, errors));
+                open.remove(target.toAbsolutePath());
             });
         }
     }
@@ -133,7 +145,7 @@ final class SourceParser {
     }
 
     private void properties(byte[] bytes, SourceNode root) {
-        List<String> lines = new String(bytes, ISO_8859_1).lines().toList();
+        List<String> lines = new String(bytes, ISO_8859_1).replaceFirst("^\\xef\\xbb\\xbf", "").lines().toList();
         for (int i = 0; i < lines.size(); i++) {
             ConfigLocation location = line(i + 1);
             StringBuilder entry = new StringBuilder(lines.get(i));
@@ -179,6 +191,8 @@ final class SourceParser {
                 parent.add(name, location, value.isNumeric()
                         ? parser.getNumberValue()
                         : value.isBoolean() ? (Object) parser.getBooleanValue() : parser.getString());
+            } else if (parent.name().equals("arguments")) {
+                parent.note(Kind.UNSUPPORTED, "the null value of '" + name + "' is omitted");
             }
         }
     }
@@ -193,7 +207,9 @@ final class SourceParser {
                     + "</" + WRAPPER + ">").getBytes(ISO_8859_1);
         }
         Exception failure = new TreeBuilder(document, parent).parse();
-        if (failure != null) {
+        if (failure instanceof UnsupportedEncodingException) {
+            error(1, "invalid XML: unknown encoding " + failure.getMessage());
+        } else if (failure != null) {
             error(failure instanceof SAXParseException at ? at.getLineNumber() : 1, "invalid XML: "
                     + String.valueOf(failure.getMessage()).replaceFirst(".*" + WRAPPER + ".*", "Unexpected end-tag."));
         }

@@ -3,6 +3,7 @@ package io.sluicemq.server.importer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -47,7 +48,12 @@ class ConfigImporterTest extends ImportFixture {
             <core>~<acceptors>~</core>                                   | f:3: error: invalid XML
             <core/>~<core>~<a b=c/></core>                               | f:3: error: invalid XML
             <core/>~text                                                 | f:2: error: invalid XML
-            ``                                                           | f:1: error: invalid XML
+            ``                                                           | f:1: error: the file is empty
+            listeners.tcp.default = 5672                                 | f:1: error: expected XML, a JSON object or
+            <?xml version="1.0" encoding="x"?><core/>                    | f:1: error: invalid XML: unknown encoding x
+            {"vhosts": [~{"name": ""}]}                                  | f:2: error: vhosts[]/name: expected a name
+            <addresses>~<address name=""/></addresses>                   | f:2: error: address[]/name: expected a name
+            ~<acceptor name="a">tcp://h?port=4294972968</acceptor>       | f:2: error: acceptor[a]/port: expected a port
             <project><version>1</version></project>                      | f:1: error: expected a configuration of
             {"name": "package"}                                          | f:1: error: expected a configuration of
             {"users": [~{"name" "x"}]}                                   | f:2: error: invalid JSON
@@ -76,6 +82,48 @@ class ConfigImporterTest extends ImportFixture {
 
         assertOutput("federations: [{name: up, urls: ['amqp://east.invalid:61616'], queues: [q]}]");
         assertReported("a.xml:1: unsupported: connection-factory", "b.xml:2: approximated: upstream[up]/connector-ref");
+    }
+
+    @Test
+    void shouldReadByteOrderMarksAndUtf16() throws IOException {
+        result = ConfigImporter.convert(List.of(
+                Files.writeString(directory.resolve("a.properties"), "\uFEFFsize=1"),
+                Files.writeString(directory.resolve("b.xml"), LIMIT.formatted("${size}"), StandardCharsets.UTF_16),
+                Files.writeString(directory.resolve("c.json"), "\uFEFF{\"queues\": [{\"name\": \"q\"}]}",
+                        StandardCharsets.UTF_16LE)));
+
+        assertOutput("""
+                address-settings: [{match: a, max-size-bytes: 1}]
+                declarations: [{virtual-host: /, queues: [{name: q}]}]
+                """);
+    }
+
+    @Test
+    void shouldReportDestinationOptionsEmptyElementsAndTheLargestSize() throws IOException {
+        convert("f", """
+                <destinations><queue physicalName="q?consumer.exclusive=true"/></destinations>
+                <bypass/>
+                <transportConnector name="a" uri="tcp://h:1?wireFormat.maxFrameSize=9223372036854775807"/>
+                """);
+
+        assertOutput("""
+                listeners: {a: {host: h, port: 1}}
+                declarations: [{virtual-host: /, queues: [{name: q, max-priority: 9}]}]
+                """);
+        assertReported("f:1: unsupported: physicalName/consumer.exclusive", "f:2: unsupported: bypass",
+                "f:3: unsupported: transportConnector[a]/wireFormat.maxFrameSize: commented out");
+    }
+
+    @Test
+    void shouldIncludeAFileRepeatedlyUpToALimit() throws IOException {
+        Files.writeString(directory.resolve("part"), "<max-size-bytes>1</max-size-bytes>");
+        String setting = "<address-setting match='%s'><xi:include href='part'/></address-setting>\n";
+
+        convert("f", setting.formatted("a") + setting.formatted("b"));
+        assertOutput("address-settings: [{match: a, max-size-bytes: 1}, {match: b, max-size-bytes: 1}]");
+
+        convert("f", setting.formatted("a").repeat(1001));
+        assertFailed("f:1001: error: address-setting[a]/include: expected at most 1000 includes");
     }
 
     @Test
@@ -158,6 +206,13 @@ class ConfigImporterTest extends ImportFixture {
         assertReported("two.xml:1: unsupported: address-setting[a]/max-size-bytes: 'max-size-bytes' is already set",
                 "two.xml:2: unsupported: address-setting[b]/address-full-policy: commented out",
                 "two.xml:3: unsupported: queue[q]: commented out");
+    }
+
+    @Test
+    void shouldNotReportLinesOfTheOutput() throws IOException {
+        convert("f", "<queue name='a'/><address name='b'><multicast><queue name='a'/></multicast></address>");
+
+        assertThat(report()).anyMatch(line -> line.endsWith("queue 'a' is declared twice"));
     }
 
     @Test

@@ -52,6 +52,31 @@ class RabbitMqTranslatorTest extends ImportFixture {
     }
 
     @Test
+    void shouldKeepTheKeysThatExcludeAQueueTypeFromAPolicy() throws IOException {
+        convert("d.json", """
+                {"policies": [{"name": "p", "pattern": "q", "definition": {"ha-mode": "all", "message-ttl": 5}}]}
+                """);
+
+        assertOutput("""
+                declarations:
+                  - virtual-host: /
+                    policies: [{name: p, pattern: q, apply-to: all, priority: 0, definition: {ha-mode: all, message-ttl: 5}}]
+                """);
+    }
+
+    @Test
+    void shouldReportNullAndRepeatedArguments() throws IOException {
+        convert("d.json", """
+                {"queues": [{"name": "q", "arguments": {"a": null, "b": 1,
+                  "b": 2}}]}
+                """);
+
+        assertOutput("declarations: [{virtual-host: /, queues: [{name: q, arguments: {b: 2}}]}]");
+        assertReported("d.json:1: unsupported: queues[q]/arguments: the null value of 'a'",
+                "d.json:2: approximated: queues[q]/b");
+    }
+
+    @Test
     void shouldImportShovelsAndFederation() throws IOException {
         convert("d.json", """
                 {"queues": [{"name": "jobs"}, {"name": "other"}],
@@ -70,7 +95,8 @@ class RabbitMqTranslatorTest extends ImportFixture {
                 declarations:
                   - virtual-host: /
                     queues: [{name: jobs}, {name: other}]
-                    policies: [{name: f, pattern: ^jobs, apply-to: all, priority: 0, definition: {queue-mode: default}}]
+                    policies: [{name: f, pattern: ^jobs, apply-to: all, priority: 0,
+                                definition: {queue-leader-locator: client-local}}]
                 bridges:
                   - {name: out, urls: ['amqp://b:5672', 'amqp://c:1'], queues: [other], forward: always, max-hops: 16,
                      remote-address: /exchanges/x/a%20b}
