@@ -37,7 +37,6 @@ final class HopChecks {
     HopChecks(URI broker, String httpUrl) throws Exception {
         this.broker = broker;
         api = URI.create(httpUrl + "/api/").toURL();
-        // The first user replaces guest, so it must be an administrator.
         new Client(api, "guest", "guest").createUser("admin", "password".toCharArray(), List.of("administrator"));
         hop = new Client(api, "admin", "password");
         hop.updatePermissions("/", "admin", new UserPermissions(".*", ".*", ".*"));

@@ -1,6 +1,7 @@
 package io.sluicemq.api.users;
 
 import io.sluicemq.api.Authenticator.Peer;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -31,6 +32,15 @@ public interface UserDirectory {
 
     /** Returns the names of the users in the configuration file, which the built-in guest is not. */
     Set<String> configuredNames();
+
+    /**
+     * Runs {@code changes} on this thread. The first change normally removes the built-in guest. Here it also stores
+     * guest, still restricted to loopback, with all permissions in the given virtual hosts.
+     */
+    void keepingGuest(Collection<String> virtualHosts, Runnable changes);
+
+    /** Returns whether guest was stored by {@link #keepingGuest}, and has kept its password, role and settings. */
+    boolean hasStoredDefaultGuest();
 
     /** Returns the reasons for which {@link #putAll} would reject the definitions. */
     List<String> check(List<UserDefinition> definitions);

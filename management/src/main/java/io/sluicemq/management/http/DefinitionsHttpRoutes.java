@@ -10,7 +10,6 @@ import io.sluicemq.api.admin.Policy;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.api.users.UserView;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -68,21 +67,24 @@ final class DefinitionsHttpRoutes {
         };
     }
 
-    /** Omits the users of the configuration file, which an import could not change. */
+    /** Omits the users of the configuration file, which an import could not change, and the default guest. */
     private ApiResponse exportAll(ApiRequest call) {
         List<String> hosts = broker.virtualHosts().stream().sorted().toList();
         ObjectNode json = header("cluster");
         ArrayNode accounts = json.putArray("users");
         ArrayNode permissions = json.putArray("permissions");
         Map<String, String> hashes = server.users().passwordHashes();
-        server.users().list().stream().filter(UserView::changeable).forEach(user -> {
-            String[] hash = hashes.getOrDefault(user.name(), "sha256:").split(":", 2);
-            accounts.add(UserHttpRoutes.json(user)
-                    .put("password_hash", hash[1])
-                    .put("hashing_algorithm", hash[0].equals("scram") ? hash[0] : "rabbit_password_hashing_" + hash[0])
-                    .remove(List.of("has_password", "changeable")));
-            permissions.addAll(sorted(users.permissionsOf(user).stream()));
-        });
+        String omitted = server.users().hasStoredDefaultGuest() ? DefinitionsImport.GUEST : null;
+        server.users().list().stream().filter(user -> user.changeable() && !user.name().equals(omitted))
+                .forEach(user -> {
+                    String[] hash = hashes.getOrDefault(user.name(), "sha256:").split(":", 2);
+                    accounts.add(UserHttpRoutes.json(user)
+                            .put("password_hash", hash[1])
+                            .put("hashing_algorithm",
+                                    hash[0].equals("scram") ? hash[0] : "rabbit_password_hashing_" + hash[0])
+                            .remove(List.of("has_password", "changeable")));
+                    permissions.addAll(sorted(users.permissionsOf(user).stream()));
+                });
         json.putArray("vhosts").addAll(hosts.stream()
                 .map(host -> ApiJson.object().put("name", host)
                         .setAll(BrokerHttpRoutes.json(server.virtualHostMetadata(host))))

@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserDefinition;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.base.AuditLogger;
@@ -33,6 +34,8 @@ import tools.jackson.databind.node.ObjectNode;
  * deletes. What it cannot apply is a problem, unless the broker behaves the same without it; then it is a warning.
  */
 final class DefinitionsImport {
+
+    static final String GUEST = "guest";
 
     private static final int MAX_REPORTED = 100;
     private static final int MAX_NAME_BYTES = 255;
@@ -70,18 +73,19 @@ final class DefinitionsImport {
 
     ApiResponse run() {
         read();
+        grantNewHostsToGuest();
         List<UserDefinition> accounts = List.copyOf(users.values());
         problems.addAll(server.provisioning().check(settings));
-        problems.addAll(server.users().check(accounts));
+        keepingGuest(() -> problems.addAll(server.users().check(accounts)));
         topology.values().forEach(this::check);
         if (!problems.isEmpty()) {
             return failure(400, "bad_request", "nothing was imported");
         }
         ApiException.run(() -> server.provisioning().define(call.actor(), settings));
         topology.values().forEach(each -> report(call.await(broker.declare(each))));
-        // Last, because the first stored user replaces guest, who may need to repeat a failed import.
+        // Last, because the caller may need its old password or role to repeat a failed import.
         if (problems.isEmpty() && !accounts.isEmpty()) {
-            ApiException.run(() -> server.users().putAll(accounts, call.actor().toString()));
+            keepingGuest(() -> ApiException.run(() -> server.users().putAll(accounts, call.actor().toString())));
         }
         if (server.users().list().stream()
                 .noneMatch(user -> user.role().equals(Optional.of(AdminRole.ADMINISTRATOR)))) {
@@ -97,6 +101,32 @@ final class DefinitionsImport {
         return warnings.isEmpty()
                 ? ApiResponse.of(204)
                 : ApiResponse.of(ApiJson.object().set("warnings", ApiJson.value(first(warnings))));
+    }
+
+    private boolean definesGuest() {
+        return users.containsKey(GUEST) && users.get(GUEST).change() != null;
+    }
+
+    /** A guest in the document replaces the built-in one. */
+    private void keepingGuest(Runnable action) {
+        if (definesGuest()) {
+            action.run();
+        } else {
+            server.users().keepingGuest(hosts, action);
+        }
+    }
+
+    /** A script that runs as guest continues in the virtual hosts that it imports, also once guest is stored. */
+    private void grantNewHostsToGuest() {
+        List<String> added = hosts.stream().filter(host -> !broker.virtualHosts().contains(host)).toList();
+        if (call.login().user().name().equals(GUEST) && !added.isEmpty() && !definesGuest()
+                && server.users().hasStoredDefaultGuest()) {
+            added.forEach(host -> permissionsOf(GUEST).putIfAbsent(host, UserHttpRoutes.ALL));
+        }
+    }
+
+    private Map<String, PermissionPatterns> permissionsOf(String user) {
+        return users.computeIfAbsent(user, _ -> new UserDefinition(user, null, new HashMap<>())).permissions();
     }
 
     private ApiResponse failure(int status, String error, String outcome) {
@@ -226,7 +256,7 @@ final class DefinitionsImport {
 
     private void user(ApiRequest item) {
         String name = item.text("name");
-        if (name.equals("guest") && !item.json().has("loopback_only")) {
+        if (name.equals(GUEST) && !item.json().has("loopback_only")) {
             item.json().put("loopback_only", true); // RabbitMQ restricts guest in its configuration file
         }
         Map<UserLimit, Long> limits = new HashMap<>();
@@ -240,8 +270,7 @@ final class DefinitionsImport {
     private void permission(ApiRequest item) {
         String name = item.text("user");
         if (!isConfigured(name)) {
-            users.computeIfAbsent(name, _ -> new UserDefinition(name, null, new HashMap<>()))
-                    .permissions().put(host(item), UserHttpRoutes.readPermissions(item));
+            permissionsOf(name).put(host(item), UserHttpRoutes.readPermissions(item));
         }
     }
 

@@ -119,7 +119,8 @@ final class LimitHttpRoutes {
         UserView user = user(call);
         UserLimit limit = userLimit(call.path("limit"), max);
         try {
-            users.put(user.name(), new UserChange(null, null, null, Map.of(limit, max)), call.actor().toString());
+            UserChange change = new UserChange(null, null, null, Map.of(limit, max));
+            users.keepingGuest(broker.virtualHosts(), () -> users.put(user.name(), change, call.actor().toString()));
         } catch (UserChangeException e) {
             throw switch (e.reason()) {
                 case NOT_FOUND -> ApiException.notFound(e.getMessage());

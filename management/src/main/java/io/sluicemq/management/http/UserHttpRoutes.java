@@ -27,7 +27,7 @@ final class UserHttpRoutes {
     private static final String PERMISSION = "/api/permissions/{vhost}/{name}";
     private static final Pattern TAGS = Pattern.compile("[\\p{L}\\p{N}_.:/@=, -]{0,1024}");
     private static final String REGEX = "regex:";
-    private static final PermissionPatterns ALL =
+    static final PermissionPatterns ALL =
             new PermissionPatterns(List.of("#"), List.of("#"), List.of("#"));
 
     private final BrokerAdmin broker;
@@ -73,7 +73,7 @@ final class UserHttpRoutes {
 
     private ApiResponse change(Runnable change, int status) {
         try {
-            change.run();
+            users.keepingGuest(broker.virtualHosts(), change);
         } catch (UserChangeException e) {
             throw switch (e.reason()) {
                 case NOT_FOUND -> ApiException.notFound(e.getMessage());

@@ -26,6 +26,7 @@ import io.sluicemq.server.config.UserConfig;
 import io.sluicemq.server.config.UserConfigKeys;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -338,9 +339,21 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     }
 
     @Override
+    public void keepingGuest(Collection<String> virtualHosts, Runnable changes) {
+        ScopedValue.where(DefaultGuest.KEPT_IN, virtualHosts).run(changes);
+    }
+
+    @Override
+    public boolean hasStoredDefaultGuest() {
+        UsersFileContents stored = state.stored;
+        return stored != null && DefaultGuest.isIn(stored);
+    }
+
+    @Override
     public List<String> check(List<UserDefinition> definitions) {
         UserSources now = state;
-        return UserImport.check(definitions, now.configured, now.stored, now.file != null);
+        UsersFileContents stored = now.hasOnlyGuest() ? DefaultGuest.addIfKept(UsersFileContents.empty()) : now.stored;
+        return UserImport.check(definitions, now.configured, stored, now.file != null);
     }
 
     @Override
@@ -456,7 +469,8 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         store(actor, change);
     }
 
-    private void store(String actor, UsersFile.UsersUpdate change) {
+    private void store(String actor, UsersFile.UsersUpdate update) {
+        UsersFile.UsersUpdate change = hasOnlyGuest() ? users -> update.apply(DefaultGuest.addIfKept(users)) : update;
         UsersFile file = state.file;
         if (file == null) {
             throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,

@@ -134,6 +134,30 @@ class HttpDefinitionsIT {
     }
 
     @Test
+    void shouldKeepGuestUntilItIsDeleted() throws Exception {
+        try (SluiceMQ fresh = SluiceMQ.builder().data(dir.resolve("fresh")).port(0).httpPort(0).start();
+                HttpTestClient guest = new HttpTestClient(fresh)) {
+            ConnectionFactory factory = new ConnectionFactory();
+            factory.setUri(fresh.amqpUri());
+            factory.setAutomaticRecoveryEnabled(false);
+            Connection connection = factory.newConnection();
+            assertThat(guest.put("/api/users/app", "{\"tags\": \"\"}").status()).isEqualTo(201);
+            assertThat(guest.post("/api/definitions", "{\"vhosts\": [{\"name\": \"new\"}]}").status()).isEqualTo(204);
+
+            assertThat(guest.put("/api/queues/new/q", "{}").status()).isEqualTo(201);
+            assertThat(guest.get("/api/users/guest").json().path("loopback_only").asBoolean()).isTrue();
+            assertThat(guest.get("/api/definitions").http().body()).contains("app").doesNotContain("guest");
+            assertThat(guest.delete("/api/connections/username/app").status()).isEqualTo(204);
+            connection.createChannel().queueDeclare();
+
+            assertThat(guest.delete("/api/connections/username/guest").status()).isEqualTo(204);
+            Awaitility.await().until(() -> !connection.isOpen());
+            assertThat(guest.delete("/api/users/guest").status()).isEqualTo(204);
+            assertThat(guest.get("/api/whoami").status()).isEqualTo(401);
+        }
+    }
+
+    @Test
     void shouldWarnOfWhatHasNoEffect() {
         assertThat(post("definitions", """
                 {'users': [{'name': 'root'}], 'global_parameters': [{'name': 'cluster_name', 'value': 'a'}], 'x': [1]}

@@ -26,7 +26,7 @@ export const users = forAdministrators({
         const list = localPage(data.users, params, (each, part) => each.name.toLowerCase().includes(part));
         const hostsOf = name => data.grants.filter(each => each.user === name).map(each => each.vhost);
         return [
-            title('Users', actionGroup(dialogButton('Add user…', addDialog(data.users), context))),
+            title('Users', actionGroup(dialogButton('Add user…', addDialog(), context))),
             filters(params, setParams, null, 'Name'),
             panel('All users', table({
                 caption: 'Users', rows: list.items, key: each => each.name, empty: 'No matching users.',
@@ -103,15 +103,13 @@ function checkedPassword({password, repeated}) {
     return password;
 }
 
-function addDialog(existing) {
-    const first = existing.length === 1 && existing[0].name === 'guest' && !existing[0].changeable && existing[0].loopback_only;
-    const blank = {tags: first ? ['administrator'] : [], loopback_only: false, link: false};
+function addDialog() {
+    const blank = {tags: [], loopback_only: false, link: false};
     let added;
     return {
         heading: 'Add a user', button: 'Add user', next: () => link('users', added),
-        text: (first ? 'The first user replaces the built-in user guest. Make it an administrator, and then log in with it. ' : '')
-            + 'A new user has no access to any virtual host until you grant it.',
-        fields: [{name: 'name', label: 'Name', required: true}, ...passwordFields(first), ...settingFields(blank)],
+        text: 'A new user has no access to any virtual host until you grant it.',
+        fields: [{name: 'name', label: 'Name', required: true}, ...passwordFields(false), ...settingFields(blank)],
         action: async values => {
             await create('users', 'user', values.name, {password: checkedPassword(values), ...settings(blank, values)});
             added = values.name;
