@@ -253,7 +253,7 @@ public record ServerConfig(
         String subject = "user " + user.find(UserConfigKeys.USER_NAME).orElse("");
         if (user.has(UserConfigKeys.USER_PASSWORD) == user.has(UserConfigKeys.USER_PASSWORD_HASH)) {
             // An invalid password is unset, and has been reported.
-            if (problems.stream().noneMatch(each -> each.key().matches("users\\[\\d+]\\.password.*"))) {
+            if (problems.stream().noneMatch(each -> each.key().contains("password"))) {
                 problems.add(ConfigProblem.of(user.location(), key,
                         subject + " needs either 'password' or 'password-hash'"));
             }
