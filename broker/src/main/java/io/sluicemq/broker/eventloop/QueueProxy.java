@@ -42,19 +42,22 @@ public record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
         }
     }
 
+    private boolean bypassesLengthLimit(Completion completion) {
+        return completion instanceof StreamCompletion once && !once.mayBeRejected()
+                && queue.options().rejectsOverflow();
+    }
+
     private void enqueueLocally(
             Message message, long position, int share, boolean reserved, Completion completion, Producer producer) {
         long own = queue.isJournaled() ? position : BrokerJournal.NONE;
         BrokerError error = null;
         if (completion instanceof StreamCompletion link && link.isPromised()) {
             queue.enqueuePromised(List.of(new PromisedMessage(message, own, share)), reserved);
-        } else
-            if (completion instanceof StreamCompletion once && !once.mayBeRejected()
-                    && queue.options().rejectsOverflow()) {
-                        queue.enqueueIgnoringLengthLimit(List.of(new PromisedMessage(message, own, share)), reserved);
-                    } else {
-                        error = queue.enqueue(message, own, share, reserved, producer);
-                    }
+        } else if (bypassesLengthLimit(completion)) {
+            queue.enqueueIgnoringLengthLimit(List.of(new PromisedMessage(message, own, share)), reserved);
+        } else {
+            error = queue.enqueue(message, own, share, reserved, producer);
+        }
         home.memory.holders().onEnqueued(queue);
         if (completion != null) {
             if (error == null) {
