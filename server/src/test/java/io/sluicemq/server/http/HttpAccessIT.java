@@ -94,7 +94,7 @@ class HttpAccessIT {
     @Test
     void shouldServeEveryDocumentedRoute() {
         http.get("/api/openapi.json").json().path("paths").forEachEntry((path, methods) -> {
-            String filled = path.replaceAll("\\{[^}]*}", "x");
+            String filled = path.replace("{protocols}", "amqp").replaceAll("\\{[^}]*}", "x");
             methods.forEachEntry((method, operation) -> {
                 int status = http.send(method.toUpperCase(java.util.Locale.ROOT), filled, "{}").status();
                 assertThat(status).as(method + " " + path).isIn(200, 201, 204, 400, 404, 409);

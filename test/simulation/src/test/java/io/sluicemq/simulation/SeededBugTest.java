@@ -52,7 +52,9 @@ class SeededBugTest {
     }
 
     private static Outcome withFaultyLoops(FaultyLoop.Bug bug) {
-        return withFaultyLoops(bug, SEEDS, soFar -> false);
+        // About three quarters of the runs detect a bug, so a small sample can fall below two thirds by chance.
+        return withFaultyLoops(bug, 5 * SEEDS,
+                soFar -> soFar.struck > SEEDS * 3 / 4 && soFar.found.size() > soFar.struck * 2 / 3);
     }
 
     private static Outcome withFaultyLoops(FaultyLoop.Bug bug, int seeds, Predicate<Outcome> enough) {
