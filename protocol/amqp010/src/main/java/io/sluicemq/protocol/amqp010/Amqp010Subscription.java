@@ -125,7 +125,9 @@ final class Amqp010Subscription extends CreditedConsumer {
     }
 
     void applyWindow() {
-        acceptLastInWindow();
+        if (usedMessages < windowMessages) { // byte credit alone does not move a full message window
+            acceptLastInWindow();
+        }
         if (windowMode) {
             setCredit(available(windowMessages, usedMessages), available(windowBytes, usedBytes));
         }
