@@ -4,6 +4,7 @@ import io.netty.channel.EventLoop;
 import io.netty.channel.IoEventLoopGroup;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.SingleThreadIoEventLoop;
+import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.RejectedExecutionHandlers;
 import io.netty.util.concurrent.ScheduledFuture;
 import io.sluicemq.base.DeferredLoopWork;
@@ -13,6 +14,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.StreamSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -61,8 +63,25 @@ final class NettyLoop implements Loop {
     public void execute(Runnable task) {
         eventLoop.execute(() -> {
             executed++;
-            failures.runGuarded(task);
+            runGuarded(task);
         });
+    }
+
+    /** The loops of a group stop one after another, so a last task may find that its target has terminated. */
+    private void runGuarded(Runnable task) {
+        try {
+            task.run();
+        } catch (RuntimeException | Error e) {
+            if (e instanceof RejectedExecutionException && isGroupStopping()) {
+                LOG.debug("Event loop {} abandoned a task because another loop has shut down", index);
+            } else {
+                failures.record(e);
+            }
+        }
+    }
+
+    private boolean isGroupStopping() {
+        return StreamSupport.stream(eventLoop.parent().spliterator(), false).anyMatch(EventExecutor::isShuttingDown);
     }
 
     @Override
@@ -82,7 +101,7 @@ final class NettyLoop implements Loop {
     @Override
     public Timer schedule(long delayNanos, Runnable task) {
         assertCurrent();
-        ScheduledFuture<?> future = eventLoop.schedule(() -> failures.runGuarded(task), Math.max(0, delayNanos),
+        ScheduledFuture<?> future = eventLoop.schedule(() -> runGuarded(task), Math.max(0, delayNanos),
                 TimeUnit.NANOSECONDS);
         return () -> future.cancel(false);
     }

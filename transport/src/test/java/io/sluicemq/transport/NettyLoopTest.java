@@ -199,6 +199,13 @@ class NettyLoopTest {
     }
 
     @Test
+    void shouldNotReportATaskWhoseTargetHasShutDown() throws Exception {
+        second.eventLoop().shutdownGracefully(0, 0, SECONDS).sync();
+        first.execute(() -> second.execute(() -> {}));
+        assertThat(on(first, failures::count)).isZero();
+    }
+
+    @Test
     void shouldRunQueuedTasksBeforeClosing() {
         List<Integer> done = Collections.synchronizedList(new ArrayList<>());
         for (int i = 0; i < 1000; i++) {
