@@ -662,7 +662,10 @@ class ConsoleTest {
         try {
             until(CHART_ROWS + ".length > 1");
             assertThat(browser.eval("[...document.querySelectorAll('.chart td')].map(each => each.textContent)")
-                    .valueStream().map(JsonNode::asString)).containsOnly("0", "0/s");
+                    .valueStream().map(JsonNode::asString))
+                    .as("another test may send one message in the tenant's virtual host")
+                    .isNotEmpty()
+                    .allMatch(cell -> Double.parseDouble(cell.replace("/s", "")) <= 1);
             go("why");
             awaitText("No episodes in this period.");
         } finally {
