@@ -129,7 +129,9 @@ public final class FailoverBenchmark implements Callable<Integer> {
             var frames = new DataOutputStream(publish);
             new AMQImpl.Basic.Publish(0, "", QUEUE, false, false).toFrame(1).writeTo(frames);
             MessageProperties.MINIMAL_PERSISTENT_BASIC.toFrame(1, size).writeTo(frames);
-            new Frame(AMQP.FRAME_BODY, 1, new byte[size]).writeTo(frames);
+            var body = new Frame(AMQP.FRAME_BODY, 1);
+            body.getOutputStream().write(new byte[size]);
+            body.writeTo(frames);
             // Each write holds whole frames, so the client's heartbeats can go between them.
             var out = new BufferedOutputStream(socket.get().getOutputStream(), 1 << 16);
             for (int i = 0; i < count; i++) {
