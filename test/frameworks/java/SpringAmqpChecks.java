@@ -137,6 +137,7 @@ final class SpringAmqpChecks {
         declare(QueueBuilder.durable(queue));
         BlockingQueue<String> received = new LinkedBlockingQueue<>();
         try (var listening = listen(container, queue, message -> received.add(text(message)))) {
+            await().until(() -> admin.getQueueInfo(queue).getConsumerCount() == 3); // they start asynchronously
             Set<String> outstanding = new HashSet<>();
             for (int i = 0; i < 1_000; i++) {
                 outstanding.add("message " + i);
