@@ -10,7 +10,7 @@ import java.util.Locale;
  */
 public record ImportNote(ConfigLocation location, Kind kind, String setting, String reason) {
 
-    /** What happened to a setting. */
+    /** The outcome of importing a setting. */
     public enum Kind {
         /** The input is malformed, and no configuration is produced. */
         ERROR,
