@@ -38,7 +38,7 @@ public interface ConsumerHandle {
         NONE,
         /** The client reached a limit on unsettled deliveries other than the consumer's own prefetch. */
         FULL,
-        /** The client stopped pre-settled deliveries because it has not processed the earlier ones. */
+        /** The client accepts no more deliveries because it has not processed the earlier ones. */
         BUFFER_FULL,
         /** The client asked for deliveries to stop. */
         REQUESTED

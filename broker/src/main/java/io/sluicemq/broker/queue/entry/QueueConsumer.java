@@ -382,7 +382,8 @@ public final class QueueConsumer {
 
     /** Returns whether its client or an operator has stopped deliveries. */
     public boolean isStopped() {
-        return paused == ConsumerHandle.PauseReason.REQUESTED || stoppedByLimit || queuePaused;
+        return paused == ConsumerHandle.PauseReason.REQUESTED || (stoppedByLimit && !isClientBufferFull())
+                || queuePaused;
     }
 
     public boolean isClientBufferFull() {

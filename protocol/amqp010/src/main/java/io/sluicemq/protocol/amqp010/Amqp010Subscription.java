@@ -35,9 +35,6 @@ final class Amqp010Subscription extends CreditedConsumer {
 
     private int measuredBytes;
 
-    /** See {@link #acceptImplicitly}. */
-    private @Nullable Delivery lastInWindow;
-
     Amqp010Subscription(Amqp010Session session, OutgoingTransfers outgoing, ConsumerSpec spec, boolean requiresAccept) {
         super(session.connection());
         this.session = session;
@@ -60,23 +57,10 @@ final class Amqp010Subscription extends CreditedConsumer {
         return requiresAccept;
     }
 
-    /**
-     * Accepts a delivery that is being sent with accept-mode none. The one that fills the window stays unacknowledged
-     * until the window moves, because slow-consumer detection takes a consumer without such deliveries to be idle.
-     */
-    void acceptImplicitly(Delivery delivery) {
-        acceptLastInWindow();
-        lastInWindow = delivery;
-        if (!windowMode || messageCredit() > 1) {
-            acceptLastInWindow();
-        }
-    }
-
-    void acceptLastInWindow() {
-        if (lastInWindow != null) {
-            session.connection().settleLater(lastInWindow, Delivery.Outcome.ACCEPTED);
-            lastInWindow = null;
-        }
+    /** With accept-mode none, Qpid JMS also sends message.stop when its buffer is full. */
+    @Override
+    protected boolean hasUnprocessedDeliveries() {
+        return windowMode && usedMessages > 0 && (!requiresAccept || Math.min(windowMessages, windowBytes) > 0);
     }
 
     /** Sets the flow mode; returns false if that would change it while there is credit. */
@@ -111,7 +95,6 @@ final class Amqp010Subscription extends CreditedConsumer {
     }
 
     private void clearCredit() {
-        acceptLastInWindow();
         windowMessages = 0;
         windowBytes = 0;
         measured = null;
@@ -125,9 +108,6 @@ final class Amqp010Subscription extends CreditedConsumer {
     }
 
     void applyWindow() {
-        if (usedMessages < windowMessages) { // byte credit alone does not move a full message window
-            acceptLastInWindow();
-        }
         if (windowMode) {
             setCredit(available(windowMessages, usedMessages), available(windowBytes, usedBytes));
         }
@@ -163,7 +143,6 @@ final class Amqp010Subscription extends CreditedConsumer {
 
     @Override
     protected void onCancelledByBroker(String reason) {
-        acceptLastInWindow();
         if (!session.topology().isDeleting(queue)) {
             endSession(ExecutionError.RESOURCE_DELETED, reason);
         }

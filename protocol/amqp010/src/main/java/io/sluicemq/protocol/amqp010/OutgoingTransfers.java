@@ -58,10 +58,7 @@ final class OutgoingTransfers {
     }
 
     void onSent(long id, Delivery delivery, Amqp010Subscription subscription) {
-        if (!delivery.settled() && !subscription.requiresAccept()) {
-            delivery.releaseMessage();
-            subscription.acceptImplicitly(delivery);
-        } else if (!delivery.settled()) {
+        if (!delivery.settled()) {
             hold(unacked, id, delivery, subscription);
         } else if (delivery.sameMessage() instanceof DeliveryConstraint message) {
             browsed.removeUpTo(id - ACQUIRABLE_TRANSFERS, (_, _, _) -> {});

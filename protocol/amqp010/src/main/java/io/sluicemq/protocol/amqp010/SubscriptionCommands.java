@@ -101,7 +101,6 @@ final class SubscriptionCommands {
             case MESSAGE_CANCEL -> {
                 subscriptions.remove(destination);
                 outgoing.onCancelled(subscription);
-                subscription.acceptLastInWindow();
                 subscription.cancel(begin(id));
             }
             default -> throw new IllegalArgumentException(command.type() + " does not control a subscription");
@@ -124,7 +123,6 @@ final class SubscriptionCommands {
     void cancelAll() {
         for (Amqp010Subscription subscription : subscriptions.values()) {
             session.commands().beginRequest();
-            subscription.acceptLastInWindow();
             subscription.cancel(session.commands()::endRequest);
         }
         subscriptions.clear();

@@ -49,10 +49,8 @@ class Amqp010SessionIT {
         consumer.flow("", 1, WirePeer.UNLIMITED);
         complete(0, 0);
         assertThat(consumer.bodies()).containsExactly("1", "2");
-        consumer.flow("", 0, WirePeer.UNLIMITED);
-        assertThat(broker.counters().unsettledMessages()).as("the transfer that fills the window").isEqualTo(1);
-        consumer.drop();
         assertThat(broker.counters().unsettledMessages()).isZero();
+        consumer.drop();
         assertThat(producer.consume("q")).containsExactly("3");
     }
 

@@ -60,6 +60,11 @@ final class CoreConsumer extends CreditedConsumer {
         }
     }
 
+    @Override
+    protected boolean hasUnprocessedDeliveries() {
+        return byteCredit() < 0;
+    }
+
     /** Sends the available messages and then a marker, from which the client concludes that there are no more. */
     void forceDelivery(long sequence) {
         forcedSequence = sequence;

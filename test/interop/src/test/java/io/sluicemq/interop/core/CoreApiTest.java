@@ -3,8 +3,13 @@ package io.sluicemq.interop.core;
 import static io.sluicemq.interop.contract.CoreClient.call;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.broker.capacity.SlowConsumerPolicy;
 import io.sluicemq.interop.contract.CoreClient;
+import io.sluicemq.server.AddressOptions;
+import io.sluicemq.server.SlowConsumerOptions;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -13,10 +18,12 @@ import javax.transaction.xa.Xid;
 import org.apache.activemq.artemis.api.core.QueueConfiguration;
 import org.apache.activemq.artemis.api.core.RoutingType;
 import org.apache.activemq.artemis.api.core.client.ClientSession;
+import org.apache.activemq.artemis.api.core.client.ServerLocator;
 import org.apache.activemq.artemis.core.transaction.impl.XidImpl;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The Core API of both clients, without JMS. */
 class CoreApiTest extends CoreTestBase {
@@ -62,6 +69,32 @@ class CoreApiTest extends CoreTestBase {
         assertThat(drain(session, "none")).isEmpty();
         call(session, "deleteQueue", "b");
         assertThatThrownBy(() -> drain(session, "b")).hasMessageContaining("no queue 'b'");
+    }
+
+    /** The large message uses up credit that the queue has already been granted for small ones. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldDetectASlowConsumerWhoseWindowIsFull(boolean preAcknowledge) throws Exception {
+        start("");
+        ServerLocator locator = (ServerLocator) call(
+                CoreClient.ARTEMIS.factory(server.amqpPort(), Map.of()), "getServerLocator");
+        resources.add(locator);
+        ClientSession session = locator.setConsumerWindowSize(20_000)
+                .createSessionFactory()
+                .createSession(USER, USER, false, true, true, preAcknowledge, 0);
+        session.createQueue(QueueConfiguration.of("a"));
+        session.createConsumer("a");
+        session.start();
+        for (int i = 0; i < 20; i++) {
+            send(session, "a", i == 1 ? "m".repeat(20_000) : "m");
+        }
+
+        server.addressSettings(List.of(AddressOptions.match("#")
+                .slowConsumer(SlowConsumerOptions.policy(SlowConsumerPolicy.NOTIFY)
+                        .messageCount(5)
+                        .checkPeriod(Duration.ofMillis(100)))));
+
+        await().until(() -> server.counters().slowConsumers() == 1);
     }
 
     @Test

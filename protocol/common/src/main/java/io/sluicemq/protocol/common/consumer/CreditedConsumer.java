@@ -2,6 +2,7 @@ package io.sluicemq.protocol.common.consumer;
 
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.ConsumerHandle.PauseReason;
 import io.sluicemq.api.ConsumerSpec;
 import io.sluicemq.api.ConsumerTarget;
 import io.sluicemq.api.Delivery;
@@ -49,6 +50,7 @@ public abstract class CreditedConsumer implements ConsumerTarget {
 
     private long received;
     private boolean paused;
+    private boolean bufferFull;
     private boolean scheduled;
     private boolean ended;
 
@@ -84,6 +86,14 @@ public abstract class CreditedConsumer implements ConsumerTarget {
     /** Returns whether positive byte credit covers a delivery. By default the credit may become negative. */
     protected boolean fits(Delivery delivery, long creditBytes) {
         return true;
+    }
+
+    /**
+     * Returns whether sent deliveries that the client has not processed occupy its credit. A consumer without credit
+     * then has a full buffer and can be detected as slow; otherwise it counts as stopped by its client.
+     */
+    protected boolean hasUnprocessedDeliveries() {
+        return false;
     }
 
     /**
@@ -190,6 +200,18 @@ public abstract class CreditedConsumer implements ConsumerTarget {
             } else if (!drainInFlight || !hasCredit()) {
                 setLimit(consumer, wantedLimit());
             }
+            reportBuffer(consumer);
+        }
+    }
+
+    private boolean isBufferFull() {
+        return !paused && !hasCredit() && hasUnprocessedDeliveries();
+    }
+
+    private void reportBuffer(ConsumerHandle consumer) {
+        if (bufferFull != isBufferFull()) {
+            bufferFull = !bufferFull;
+            consumer.pause(bufferFull ? PauseReason.BUFFER_FULL : PauseReason.NONE);
         }
     }
 
@@ -205,6 +227,7 @@ public abstract class CreditedConsumer implements ConsumerTarget {
         drainInFlight = true;
         int requests = drainRequests.size();
         setLimit(consumer, wantedLimit());
+        reportBuffer(consumer); // a paused consumer would drain nothing
         // A later task, because the queue may still be dispatching.
         consumer.drain(Callback.always(() -> connection.loop().execute(() -> onDrained(requests))));
     }
@@ -286,7 +309,7 @@ public abstract class CreditedConsumer implements ConsumerTarget {
 
     /** Changes the limit in a later task, because the queue may be dispatching. */
     private void updateIfStalled() {
-        boolean stale = (received >= limit || !hasCredit()) && wantedLimit() != limit;
+        boolean stale = ((received >= limit || !hasCredit()) && wantedLimit() != limit) || bufferFull != isBufferFull();
         if (!updateDue && !scheduled && (stale || !drainRequests.isEmpty())) {
             updateDue = true;
             connection.loop().execute(() -> {
