@@ -66,6 +66,10 @@ final class DefinitionsImport {
         this.server = server;
         this.call = call;
         this.target = target;
+        // curl sends an empty body if it cannot read the file.
+        if (call.body().length == 0) {
+            throw ApiException.badRequest("the request body is empty: expected exported definitions");
+        }
         this.document = ApiJson.readDefinitions(call.body());
         this.hosts = new HashSet<>(broker.virtualHosts());
         this.configuredUsers = server.users().configuredNames();
@@ -185,8 +189,7 @@ final class DefinitionsImport {
         each("parameters", this::parameter);
         each("policies",
                 item -> settings.policies().add(PolicyHttpRoutes.read(item, host(item), item.text("name"), false)));
-        each("exchanges",
-                item -> declarations(item).exchanges().add(ExchangeHttpRoutes.read(item, name(item, "name"))));
+        each("exchanges", this::exchange);
         each("queues", item -> declarations(item).queues().add(QueueHttpRoutes.read(item, name(item, "name"))));
         each("bindings", this::binding);
         document.remove(DESCRIPTIVE).forEachEntry((field, value) -> {
@@ -305,6 +308,16 @@ final class DefinitionsImport {
                     item.withBody(ApiJson.map(item.arguments("value"))), host(item), item.text("name"), true));
             default -> throw ApiException.badRequest("the component '" + component + "' of '" + item.text("name", "")
                     + "' is not supported; configure bridges and federations instead of shovels and upstreams");
+        }
+    }
+
+    /** RabbitMQ can export the exchanges on which it publishes its own logs, traces and events. */
+    private void exchange(ApiRequest item) {
+        String name = name(item, "name");
+        if (name.startsWith("amq.rabbitmq.")) {
+            warnings.add("the exchange '" + name + "' was not imported: it is internal to RabbitMQ");
+        } else {
+            declarations(item).exchanges().add(ExchangeHttpRoutes.read(item, name));
         }
     }
 

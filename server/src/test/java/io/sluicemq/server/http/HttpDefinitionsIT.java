@@ -134,6 +134,23 @@ class HttpDefinitionsIT {
     }
 
     @Test
+    void shouldSkipTheInternalExchangesOfRabbitMq() {
+        HttpTestClient.Response response =
+                post("definitions", "{'exchanges': [{'vhost': '/', 'name': 'amq.rabbitmq.log', 'type': 'topic'}]}");
+
+        assertThat(response.status()).isEqualTo(200);
+        assertThat(response.json().path("warnings").toString()).contains("'amq.rabbitmq.log' was not imported");
+    }
+
+    @Test
+    void shouldRejectAnEmptyBody() {
+        HttpTestClient.Response response = post("definitions", "");
+
+        assertThat(response.status()).isEqualTo(400);
+        assertThat(response.reason()).contains("the request body is empty");
+    }
+
+    @Test
     void shouldKeepGuestUntilItIsDeleted() throws Exception {
         try (SluiceMQ fresh = SluiceMQ.builder().data(dir.resolve("fresh")).port(0).httpPort(0).start();
                 HttpTestClient guest = new HttpTestClient(fresh)) {
