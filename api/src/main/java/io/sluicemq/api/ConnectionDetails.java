@@ -36,18 +36,14 @@ public record ConnectionDetails(
         channels = List.copyOf(channels);
     }
 
-    /** The flow-control state of a connection, in increasing order of severity. */
+    /** The flow-control state of a connection. */
     public enum State {
         RUNNING,
         /** The connection is throttled, or some of its producers are blocked on a full address. */
         FLOW,
         /** Reads are paused, or credit is withheld, until capacity is available. */
         BLOCKED,
-        CLOSING;
-
-        public State mostSevere(State other) {
-            return compareTo(other) >= 0 ? this : other;
-        }
+        CLOSING
     }
 
     /**

@@ -44,14 +44,11 @@ public interface XaSession {
     @Nullable
     XaId current();
 
-    /** Returns whether the branch is between {@link #start} and {@link #end}, even if it has timed out. */
-    boolean isAssociated(XaId xid);
-
     /**
-     * Like {@link BrokerSession.Transaction#publish(Message, Producer)}. If the session is not associated with the
+     * Like {@link BrokerSession.Transaction#publish(Message)}. If the session is not associated with the
      * branch, the message is dropped, the result is 0, and an unprepared branch becomes rollback-only.
      */
-    int publish(XaId xid, Message message, @Nullable Producer producer);
+    int publish(XaId xid, Message message);
 
     /**
      * Acknowledges deliveries in a branch. The broker takes over the duty to settle them. Without an association they

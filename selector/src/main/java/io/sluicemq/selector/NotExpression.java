@@ -5,12 +5,8 @@ record NotExpression(SelectorExpression condition) implements SelectorExpression
 
     @Override
     public Object evaluate(SelectorInput message) {
-        return of(condition.evaluate(message));
-    }
-
-    static Boolean of(Object value) {
-        Boolean truth = SelectorExpression.asBoolean(value);
-        return truth == null ? null : truth ? Boolean.FALSE : Boolean.TRUE;
+        Boolean truth = SelectorExpression.asBoolean(condition.evaluate(message));
+        return truth == null ? null : !truth;
     }
 
     @Override

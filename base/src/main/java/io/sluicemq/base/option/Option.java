@@ -117,10 +117,6 @@ public final class Option<T> implements ConfigEntry {
         return type;
     }
 
-    public String unit() {
-        return unit;
-    }
-
     /** The default; null if there is none. */
     public @Nullable T defaultValue() {
         return defaultValue == null ? null : defaultValue.get();

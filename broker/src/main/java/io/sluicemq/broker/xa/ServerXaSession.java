@@ -4,7 +4,6 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.ConnectionMemory;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.Producer;
 import io.sluicemq.api.XaId;
 import io.sluicemq.api.XaResult;
 import io.sluicemq.api.XaSession;
@@ -103,19 +102,18 @@ public final class ServerXaSession implements XaSession {
         return current;
     }
 
-    @Override
-    public boolean isAssociated(XaId xid) {
+    private boolean isAssociated(XaId xid) {
         return participants.get(xid) instanceof XaParticipant participant && participant.associations > 0;
     }
 
     @Override
-    public int publish(XaId xid, Message message, Producer producer) {
+    public int publish(XaId xid, Message message) {
         if (acceptsWork(xid)) {
-            return participants.get(xid).publish(message, producer);
+            return participants.get(xid).publish(message);
         }
-        // The message still spends its producer's credit.
+        // The result must still report routing errors.
         LocalTransaction discarded = new LocalTransaction(owner, here, _ -> {});
-        int queues = discarded.publish(message, producer);
+        int queues = discarded.publish(message);
         discarded.rollback();
         return isAssociated(xid) ? queues : 0;
     }

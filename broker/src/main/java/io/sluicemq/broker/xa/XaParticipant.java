@@ -3,7 +3,6 @@ package io.sluicemq.broker.xa;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.Producer;
 import io.sluicemq.api.XaId;
 import io.sluicemq.api.XaResult;
 import io.sluicemq.base.Loop;
@@ -57,8 +56,8 @@ final class XaParticipant {
         return completed;
     }
 
-    int publish(Message message, Producer producer) {
-        return transaction.publish(message, producer);
+    int publish(Message message) {
+        return transaction.publish(message);
     }
 
     void acknowledge(List<Delivery> acknowledged, Runnable undo) {

@@ -81,7 +81,7 @@ class XaTransactionTest {
     }
 
     private void send(String text) {
-        client.does(() -> xa.publish(XID, persistent("amq.fanout", "", text), null));
+        client.does(() -> xa.publish(XID, persistent("amq.fanout", "", text)));
     }
 
     private void end() {
@@ -374,7 +374,7 @@ class XaTransactionTest {
     void shouldNotExpireAQueueWhileItsMessagesArePrepared() {
         work(SETUP, 0);
         client.declaresDurable("expiring", Map.of("x-expires", 10));
-        client.does(() -> xa.publish(XID, persistent("expiring", "z"), null));
+        client.does(() -> xa.publish(XID, persistent("expiring", "z")));
         end();
         expect(Code.XA_OK, done -> xa.prepare(XID, done));
         broker.advanceMillis(20);
@@ -399,7 +399,7 @@ class XaTransactionTest {
 
     private void prepareWithDuplicateId(Code expected) {
         expect(Code.XA_OK, done -> xa.start(XID, StartMode.NEW, 0, done));
-        client.does(() -> xa.publish(XID, persistent("a", "x").duplicateId(DuplicateId.of("x")), null));
+        client.does(() -> xa.publish(XID, persistent("a", "x").duplicateId(DuplicateId.of("x"))));
         end();
         expect(expected, done -> xa.prepare(XID, done));
     }

@@ -153,7 +153,7 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
         int queues;
         if (session.dtx().current() instanceof XaId xid) {
             onPublished(message);
-            queues = session.dtx().xa().publish(xid, message, null);
+            queues = session.dtx().xa().publish(xid, message);
         } else if (transaction == null) {
             queues = publish(message, completion);
         } else {

@@ -79,7 +79,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
                 consumeHandler.unackedCount(),
                 consumeHandler.prefetch(),
                 consumeHandler.sharedPrefetch(),
-                publishHandler.confirms(),
+                publishHandler.confirming(),
                 transaction != null,
                 producer.parkedMessages(),
                 producer.parkedBytes(),

@@ -72,16 +72,4 @@ public record Amqp091Options(
                     throw new IllegalArgumentException("selectors are not enabled on this broker");
                 });
     }
-
-    public Amqp091Options withHeartbeatSeconds(int seconds) {
-        return new Amqp091Options(version, channelMax, frameMax, seconds, handshakeTimeout, closeTimeout,
-                maxMessageBytes,
-                maxConsumersPerChannel, maxParkedBytes, handshakeFrameMax, selectors);
-    }
-
-    public Amqp091Options withMaxMessageBytes(long bytes) {
-        return new Amqp091Options(version, channelMax, frameMax, heartbeatSeconds, handshakeTimeout, closeTimeout,
-                bytes,
-                maxConsumersPerChannel, maxParkedBytes, handshakeFrameMax, selectors);
-    }
 }

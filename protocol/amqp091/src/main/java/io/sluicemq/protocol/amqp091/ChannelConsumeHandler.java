@@ -447,7 +447,7 @@ final class ChannelConsumeHandler {
 
     /** Queues apply the {@link #constraint}, but direct replies have no queue, and a reload can add a header. */
     private boolean releaseIfOversized(byte[] header, Delivery delivery) {
-        int length = ContentFrameWriter.headerFrameLength(header);
+        int length = FrameEncoder.contentHeaderLength(header);
         if (length <= connection.frameMax()) {
             return false;
         }

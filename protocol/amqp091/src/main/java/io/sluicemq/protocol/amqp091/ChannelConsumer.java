@@ -65,10 +65,6 @@ final class ChannelConsumer implements ConsumerTarget {
 
     // ---- credit
 
-    int granted() {
-        return granted;
-    }
-
     void grant(int messages) {
         granted += messages;
         handle.grant(messages);

@@ -56,10 +56,6 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         return producer.targets();
     }
 
-    boolean confirms() {
-        return confirms != null;
-    }
-
     /** Checks that a method frame is allowed now; closes the connection if a content frame was expected. */
     boolean betweenMessages() {
         switch (expecting) {

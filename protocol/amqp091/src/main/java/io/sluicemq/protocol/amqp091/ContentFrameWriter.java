@@ -3,22 +3,12 @@ package io.sluicemq.protocol.amqp091;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import io.sluicemq.protocol.amqp091.codec.FrameFormat;
-import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.common.connection.FramedBody;
 
 /** Writes the content header and body frames that follow basic.deliver, basic.get-ok or basic.return. */
 final class ContentFrameWriter {
 
-    /** Class, weight and body size, in bytes. */
-    private static final int HEADER_FIXED = 12;
-
-    private static final int BASIC_CLASS = MethodId.classOf(MethodId.BASIC_DELIVER);
-
     private ContentFrameWriter() {}
-
-    static int headerFrameLength(byte[] properties) {
-        return FrameFormat.OVERHEAD + HEADER_FIXED + properties.length;
-    }
 
     static void write(Amqp091Connection connection, int channel, byte[] properties, byte[] body) {
         write(connection, channel, properties, body, 0, body.length);
@@ -27,14 +17,11 @@ final class ContentFrameWriter {
     /** Writes a header frame and the frames for {@code body[from, from + bodyLength)}. */
     static void write(
             Amqp091Connection connection, int channel, byte[] properties, byte[] body, int from, int bodyLength) {
-        int chunk = Math.min(FrameEncoder.bodyChunk(connection.frameMax()), Math.max(1, bodyLength));
+        int chunk = Math.min(connection.frameMax() - FrameFormat.OVERHEAD, Math.max(1, bodyLength));
         boolean chunked = bodyLength >= FramedBody.MIN_BYTES;
         ByteBuf out = connection.out();
-        out.ensureWritable(headerFrameLength(properties) + (chunked ? 0 : FrameFormat.OVERHEAD + chunk));
-        out.writeByte(FrameFormat.HEADER).writeShort(channel).writeInt(HEADER_FIXED + properties.length);
-        out.writeInt(BASIC_CLASS << 16).writeLong(bodyLength);
-        out.writeBytes(properties);
-        out.writeByte(FrameFormat.END);
+        out.ensureWritable(FrameEncoder.contentHeaderLength(properties) + (chunked ? 0 : FrameFormat.OVERHEAD + chunk));
+        FrameEncoder.contentHeader(out, channel, bodyLength, properties);
         if (chunked) {
             connection.write(new ChunkedBodyFrames(channel, body, from, bodyLength, chunk));
             return;

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp091;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.DeliveryConstraint;
 import io.sluicemq.api.Message;
+import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 
 /**
  * A content header cannot be split (§4.2.6), so a message's properties must fit the consumer's frame-max.
@@ -36,7 +37,7 @@ record FrameMaxConstraint(int frameMax, boolean absoluteExpiry) implements Deliv
         byte[] header = delivery.message().format() == Amqp091MessageFormat.INSTANCE
                 ? DeliveryHeaderEncoder.of(delivery)
                 : ConvertedMessageContent.of(delivery, absoluteExpiry).header();
-        return ContentFrameWriter.headerFrameLength(header) <= frameMax;
+        return FrameEncoder.contentHeaderLength(header) <= frameMax;
     }
 
     @Override

@@ -139,7 +139,7 @@ class ChannelPublishHandlerTest {
 
     @Test
     void shouldRefuseAMessageThatIsTooLargeByItsHeader() {
-        peer = Amqp091TestPeer.connected(loop, broker, Amqp091TestPeer.OPTIONS.withMaxMessageBytes(1000),
+        peer = Amqp091TestPeer.connected(loop, broker, withMaxMessageBytes(1000),
                 Amqp091TestPeer.capabilities());
         peer.send(RawFrames.message(1, "", "q", new byte[1000], 300));
         assertThat(broker.published).hasSize(1);
@@ -164,7 +164,7 @@ class ChannelPublishHandlerTest {
 
     @Test
     void shouldBoundIncompleteMessagesOfAConnection() {
-        peer = Amqp091TestPeer.connected(loop, broker, Amqp091TestPeer.OPTIONS.withMaxMessageBytes(10 << 20),
+        peer = Amqp091TestPeer.connected(loop, broker, withMaxMessageBytes(10 << 20),
                 Amqp091TestPeer.capabilities());
         byte[] piece = RawFrames.body(1, new byte[100_000]);
         for (int channel = 1; channel <= 300 && !peer.wire.ended(); channel++) {
@@ -447,5 +447,13 @@ class ChannelPublishHandlerTest {
         loop.run(() -> broker.events.onResourceAlarm("memory"));
         peer.send(RawFrames.body(1, new byte[1]));
         assertThat(broker.published).hasSize(1);
+    }
+
+    private static Amqp091Options withMaxMessageBytes(long bytes) {
+        Amqp091Options usual = Amqp091TestPeer.OPTIONS;
+        return new Amqp091Options(
+                usual.version(), usual.channelMax(), usual.frameMax(), usual.heartbeatSeconds(),
+                usual.handshakeTimeout(), usual.closeTimeout(), bytes, usual.maxConsumersPerChannel(),
+                usual.maxParkedBytes(), usual.handshakeFrameMax(), usual.selectors());
     }
 }

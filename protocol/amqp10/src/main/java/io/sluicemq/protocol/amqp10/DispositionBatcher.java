@@ -45,9 +45,7 @@ final class DispositionBatcher {
 
         void write() {
             if (pending && session.isOpen()) {
-                Amqp10FrameWriter.disposition(
-                        session.connection().out(), session.channel(), receiver, first, last, settled,
-                        Amqp10FrameWriter.ACCEPTED);
+                Amqp10FrameWriter.accept(session.connection().out(), session.channel(), receiver, first, last, settled);
             }
             pending = false;
         }

@@ -182,10 +182,6 @@ final class ResumableLinkRegistry {
         }
     }
 
-    int retainedDeliveries() {
-        return retainedDeliveries;
-    }
-
     private SuspendedLinkState take(LinkNameClaim.Key key) {
         Suspended link = suspended.remove(key);
         if (link == null) {

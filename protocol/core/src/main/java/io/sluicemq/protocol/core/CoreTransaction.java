@@ -48,7 +48,7 @@ final class CoreTransaction {
     /** Returns the same values as {@link BrokerSession#publish}. */
     int publish(Message message) {
         return session.xa.current() instanceof XaId xid
-                ? session.xa.branches().publish(xid, message, null)
+                ? session.xa.branches().publish(xid, message)
                 : work().publish(message);
     }
 

@@ -55,7 +55,7 @@ final class OpenWireTransactions {
     /** Returns the same values as {@link BrokerSession#publish}. */
     int publish(TransactionKey key, Message message) {
         if (key instanceof XaKey(XaId xid)) {
-            return xa().publish(xid, message, null);
+            return xa().publish(xid, message);
         }
         return active(key) instanceof LocalWork local ? local.work.publish(message) : 0;
     }

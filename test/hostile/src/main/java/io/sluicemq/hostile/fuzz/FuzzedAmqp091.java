@@ -91,7 +91,7 @@ record FuzzedAmqp091(String name, int version, String product) implements Fuzzed
                 FuzzedProtocol.content(properties("text/plain"), "text".getBytes(UTF_8)),
                 typed("amqp/map", QpidMapListCodec.encode(Map.of("k", List.of(1, 2L, "s", 1.5, Map.of("t", true))))),
                 typed("amqp/list", HexFormat.of().parseHex("00000009000000012100000007")),
-                typed("jms/stream-message", QpidJmsBodyCodec.encode(List.of(1, 2L, "s", 1.5, true))),
+                typed("jms/stream-message", QpidJmsBodyCodec.encode(List.of(1, 2L, "s", 1.5, true), false)),
                 typed("jms/map-message", HexFormat.of().parseHex("000000016b000600000007")));
     }
 

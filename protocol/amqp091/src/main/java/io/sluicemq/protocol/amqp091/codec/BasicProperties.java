@@ -126,11 +126,6 @@ public final class BasicProperties {
         return bytes.length;
     }
 
-    /** Returns the content header frame size in bytes. The frame cannot be split, so it must fit frame-max. */
-    public int headerFrameLength() {
-        return FrameFormat.OVERHEAD + FrameFormat.CONTENT_HEADER_FIXED + bytes.length;
-    }
-
     boolean sameBytes(ByteBuf in, int index, int length) {
         if (length != bytes.length) {
             return false;
@@ -177,11 +172,6 @@ public final class BasicProperties {
 
     public boolean has(BasicProperty property) {
         return (flags() & property.flag) != 0;
-    }
-
-    /** Returns 1 for transient, 2 for persistent, or 0 if absent. Other values up to 255 are passed through. */
-    public int deliveryMode() {
-        return deliveryMode & 0xFF;
     }
 
     /** Whether the delivery mode is 2. */

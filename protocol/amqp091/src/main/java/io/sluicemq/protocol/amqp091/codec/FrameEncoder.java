@@ -10,7 +10,7 @@ import java.util.Map;
  * {@link IllegalArgumentException} and may leave a partial frame. Reply texts are truncated instead.
  *
  * <p>Only body frames are split by frame-max. Method frames fit the minimum of 4096 bytes, and the caller must check
- * {@link BasicProperties#headerFrameLength()}.
+ * {@link #contentHeaderLength}.
  */
 public final class FrameEncoder {
 
@@ -251,47 +251,6 @@ public final class FrameEncoder {
         confirm(out, channel, MethodId.BASIC_NACK, deliveryTag, multiple);
     }
 
-    /**
-     * Writes basic.deliver, the content header and the frames for {@code body[bodyIndex, bodyIndex + bodyLength)}.
-     *
-     * @param frameMax the negotiated frame-max in bytes; 0 means unlimited
-     */
-    public static void delivery(
-            ByteBuf out, int channel, int frameMax, ShortString consumerTag, long deliveryTag, boolean redelivered,
-            ShortString exchange, ShortString routingKey, BasicProperties properties,
-            byte[] body, int bodyIndex, int bodyLength) {
-        deliverAndHeader(out, channel, frameMax, consumerTag, deliveryTag, redelivered, exchange, routingKey,
-                properties, bodyLength);
-        bodyFrames(out, channel, frameMax, body, bodyIndex, bodyLength);
-    }
-
-    /** Writes a delivery from a buffer, without changing the indexes of {@code body}. */
-    public static void delivery(
-            ByteBuf out, int channel, int frameMax, ShortString consumerTag, long deliveryTag, boolean redelivered,
-            ShortString exchange, ShortString routingKey, BasicProperties properties,
-            ByteBuf body, int bodyIndex, int bodyLength) {
-        deliverAndHeader(out, channel, frameMax, consumerTag, deliveryTag, redelivered, exchange, routingKey,
-                properties, bodyLength);
-        bodyFrames(out, channel, frameMax, body, bodyIndex, bodyLength);
-    }
-
-    private static void deliverAndHeader(
-            ByteBuf out, int channel, int frameMax, ShortString consumerTag, long deliveryTag, boolean redelivered,
-            ShortString exchange, ShortString routingKey, BasicProperties properties, int bodyLength) {
-        out.ensureWritable(deliveryLength(frameMax, consumerTag, exchange, routingKey, properties, bodyLength));
-        basicDeliver(out, channel, consumerTag, deliveryTag, redelivered, exchange, routingKey);
-        contentHeader(out, channel, bodyLength, properties);
-    }
-
-    /** Returns the number of bytes that {@link #delivery} writes. */
-    public static int deliveryLength(
-            int frameMax, ShortString consumerTag, ShortString exchange, ShortString routingKey,
-            BasicProperties properties, int bodyLength) {
-        return FrameFormat.OVERHEAD + METHOD_ID_LENGTH + Long.BYTES + 1
-                + consumerTag.wire().length + exchange.wire().length + routingKey.wire().length
-                + properties.headerFrameLength() + bodyFramesLength(frameMax, bodyLength);
-    }
-
     /** Must be followed by a {@link #contentHeader} and the body frames. */
     public static void basicDeliver(
             ByteBuf out, int channel, ShortString consumerTag, long deliveryTag, boolean redelivered,
@@ -332,60 +291,20 @@ public final class FrameEncoder {
         end(out, frame);
     }
 
-    public static void contentHeader(ByteBuf out, int channel, long bodySize, BasicProperties properties) {
-        byte[] bytes = properties.bytes();
-        out.ensureWritable(properties.headerFrameLength());
-        prefix(out, FrameFormat.HEADER, channel, FrameFormat.CONTENT_HEADER_FIXED + bytes.length);
-        out.writeInt(BASIC << 16);
-        out.writeLong(bodySize);
-        out.writeBytes(bytes);
-        out.writeByte(FrameFormat.END);
+    /** Returns the size of a content header frame. The frame cannot be split, so it must fit frame-max. */
+    public static int contentHeaderLength(byte[] properties) {
+        return FrameFormat.OVERHEAD + FrameFormat.CONTENT_HEADER_FIXED + properties.length;
     }
 
-    /** Returns the total size of the body frames in bytes; 0 for an empty body. */
-    public static int bodyFramesLength(int frameMax, int bodyLength) {
-        int chunk = bodyChunk(frameMax);
-        return bodyLength + (int) (((long) bodyLength + chunk - 1) / chunk) * FrameFormat.OVERHEAD;
-    }
-
-    /** Splits a body into frames of at most {@code frameMax} bytes (0 means unlimited); none if it is empty. */
-    public static void bodyFrames(ByteBuf out, int channel, int frameMax, byte[] body, int index, int length) {
-        int chunk = bodyChunk(frameMax);
-        int at = index;
-        int left = length;
-        while (left > 0) {
-            int size = Math.min(left, chunk);
-            bodyFrameStart(out, channel, size);
-            out.writeBytes(body, at, size);
-            out.writeByte(FrameFormat.END);
-            at += size;
-            left -= size;
-        }
-    }
-
-    /** Writes body frames from a buffer, without changing the indexes of {@code body}. */
-    public static void bodyFrames(ByteBuf out, int channel, int frameMax, ByteBuf body, int index, int length) {
-        int chunk = bodyChunk(frameMax);
-        int at = index;
-        int left = length;
-        while (left > 0) {
-            int size = Math.min(left, chunk);
-            bodyFrameStart(out, channel, size);
-            out.writeBytes(body, at, size);
-            out.writeByte(FrameFormat.END);
-            at += size;
-            left -= size;
-        }
+    /** @param properties see {@link BasicProperties#bytes} */
+    public static void contentHeader(ByteBuf out, int channel, long bodySize, byte[] properties) {
+        prefix(out, FrameFormat.HEADER, channel, FrameFormat.CONTENT_HEADER_FIXED + properties.length);
+        out.writeInt(BASIC << 16).writeLong(bodySize).writeBytes(properties).writeByte(FrameFormat.END);
     }
 
     /** Writes a body frame prefix. The caller writes the payload and {@link FrameFormat#END}. */
     public static void bodyFrameStart(ByteBuf out, int channel, int length) {
         prefix(out, FrameFormat.BODY, channel, length);
-    }
-
-    /** Returns the maximum number of body bytes per frame. */
-    public static int bodyChunk(int frameMax) {
-        return frameMax == 0 ? Integer.MAX_VALUE - FrameFormat.OVERHEAD : frameMax - FrameFormat.OVERHEAD;
     }
 
     // ---- primitives

@@ -33,10 +33,6 @@ final class MethodArgumentReader {
         return Integer.toUnsignedLong(FieldTable.intAt(bytes, advance(Integer.BYTES)));
     }
 
-    long longLong() {
-        return FieldTable.longAt(bytes, advance(Long.BYTES));
-    }
-
     String shortString() {
         int from = position;
         position = FieldTable.shortStringEnd(bytes, from, end);

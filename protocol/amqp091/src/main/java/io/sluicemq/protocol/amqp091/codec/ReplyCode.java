@@ -1,15 +1,10 @@
 package io.sluicemq.protocol.amqp091.codec;
 
-/** AMQP 0-9-1 reply codes (spec §1.8.1 and RabbitMQ extensions). */
+/** The AMQP 0-9-1 reply codes that the broker sends (spec §1.8.1 and RabbitMQ extensions). */
 public enum ReplyCode {
-    /** Not an error: the code of an orderly close. */
-    REPLY_SUCCESS(200, false),
-    CONTENT_TOO_LARGE(311, false),
     /** Used only in basic.return, for an unroutable mandatory message (RabbitMQ extension). */
     NO_ROUTE(312, false),
-    NO_CONSUMERS(313, false),
     CONNECTION_FORCED(320, true),
-    INVALID_PATH(402, true),
     ACCESS_REFUSED(403, false),
     NOT_FOUND(404, false),
     RESOURCE_LOCKED(405, false),
@@ -22,8 +17,7 @@ public enum ReplyCode {
     /** A hard error in the specification, but brokers also send it in channel.close. */
     RESOURCE_ERROR(506, true),
     NOT_ALLOWED(530, true),
-    NOT_IMPLEMENTED(540, true),
-    INTERNAL_ERROR(541, true);
+    NOT_IMPLEMENTED(540, true);
 
     private final int code;
     private final boolean hard;

@@ -32,7 +32,6 @@ class BasicPropertiesTest {
         assertThat(properties.contentType()).isEqualTo("text/plain");
         assertThat(properties.contentEncoding()).isEqualTo("utf-8");
         assertThat(properties.headers()).isEqualTo(Map.of("k", "v"));
-        assertThat(properties.deliveryMode()).isEqualTo(2);
         assertThat(properties.persistent()).isTrue();
         assertThat(properties.priority()).isEqualTo(4);
         assertThat(properties.correlationId()).isEqualTo("c");
@@ -45,7 +44,6 @@ class BasicPropertiesTest {
         assertThat(properties.appId()).isEqualTo("a");
         assertThat(properties.clusterId()).isEqualTo("z");
         assertThat(HexFormat.of().formatHex(properties.bytes())).isEqualTo(ALL);
-        assertThat(properties.headerFrameLength()).isEqualTo(0x49 + 8);
     }
 
     @Test
@@ -59,7 +57,6 @@ class BasicPropertiesTest {
         assertThat(properties.headers()).isEmpty();
         assertThat(properties.header("k")).isNull();
         assertThat(properties.hasHeader("k")).isFalse();
-        assertThat(properties.deliveryMode()).isZero();
         assertThat(properties.persistent()).isFalse();
         assertThat(properties.priority()).isZero();
         assertThat(properties.timestamp()).isZero();
@@ -85,7 +82,6 @@ class BasicPropertiesTest {
         assertThat(properties.clusterId()).isEqualTo(properties.has(BasicProperty.CLUSTER_ID) ? "v-CLUSTER_ID" : null);
         assertThat(properties.timestamp()).isEqualTo(properties.has(BasicProperty.TIMESTAMP) ? 77 : 0);
         assertThat(properties.header("h")).isEqualTo(properties.has(BasicProperty.HEADERS) ? 5 : null);
-        assertThat(properties.deliveryMode()).isEqualTo(properties.has(BasicProperty.DELIVERY_MODE) ? 9 : 0);
         assertThat(properties.priority()).isEqualTo(properties.has(BasicProperty.PRIORITY) ? 9 : 0);
     }
 
@@ -245,7 +241,7 @@ class BasicPropertiesTest {
         assertThat(edited.has(BasicProperty.EXPIRATION)).isFalse();
         assertThat(edited.has(BasicProperty.HEADERS)).isFalse();
         assertThat(edited.userId()).isEqualTo("guest");
-        assertThat(edited.deliveryMode()).isEqualTo(1);
+        assertThat(edited.persistent()).isFalse();
         assertThat(edited.priority()).isEqualTo(4);
         assertThat(edited.timestamp()).isEqualTo(-1);
         assertThat(edited.appId()).isEqualTo("a");

@@ -80,8 +80,10 @@ public final class CodecBenchmark {
         measure(name, seconds, round -> {
             buffer.clear();
             for (int i = 0; i < MESSAGES; i++) {
-                FrameEncoder.delivery(
-                        buffer, 1, 131_072, tag, i, false, exchange, key, properties, body, 0, body.length);
+                FrameEncoder.basicDeliver(buffer, 1, tag, i, false, exchange, key);
+                FrameEncoder.contentHeader(buffer, 1, body.length, properties.bytes());
+                FrameEncoder.bodyFrameStart(buffer, 1, body.length);
+                buffer.writeBytes(body).writeByte(FrameFormat.END);
             }
         });
     }

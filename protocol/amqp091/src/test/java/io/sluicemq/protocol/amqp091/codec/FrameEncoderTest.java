@@ -8,15 +8,10 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.Random;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
-import net.jqwik.api.ForAll;
-import net.jqwik.api.Property;
-import net.jqwik.api.constraints.IntRange;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -100,7 +95,7 @@ class FrameEncoderTest {
                 bytes("01000100000016003c00320138084e4f5f524f55544502657803722e6bce",
                         out -> FrameEncoder.basicReturn(out, 1, 312, "NO_ROUTE", EXCHANGE, KEY)),
                 bytes("0200010000000f003c0000000000000000000a100002ce",
-                        out -> FrameEncoder.contentHeader(out, 1, 10, BasicProperties.of(RawFrames.persistent()))),
+                        out -> FrameEncoder.contentHeader(out, 1, 10, RawFrames.persistent())),
                 bytes("08000000000000ce", FrameEncoder::heartbeat));
     }
 
@@ -130,44 +125,6 @@ class FrameEncoderTest {
         ByteBuf out = Unpooled.buffer();
         FrameEncoder.basicConsumeOk(out, 1, "\u20ac".repeat(85));
         assertThat(frames(out)).hasSize(1);
-    }
-
-    /** 0-9-1 §4.2.6.2: a body is split by frame-max, which counts the frame's own eight bytes. */
-    @Property(tries = 300)
-    void shouldSplitBodiesByFrameMax(
-            @ForAll @IntRange(max = 40_000) int length, @ForAll @IntRange(min = 4096, max = 9000) int frameMax,
-            @ForAll long seed) {
-        byte[] body = new byte[length + 20];
-        new Random(seed).nextBytes(body);
-        BasicProperties properties = BasicProperties.of(RawFrames.persistent());
-
-        ByteBuf fromArray = Unpooled.buffer(1);
-        FrameEncoder.delivery(fromArray, 7, frameMax, TAG, 5, false, EXCHANGE, KEY, properties, body, 11, length);
-        ByteBuf source = Unpooled.directBuffer().writeBytes(body);
-        source.readerIndex(3);
-        ByteBuf fromBuffer = Unpooled.directBuffer(1);
-        FrameEncoder.delivery(fromBuffer, 7, frameMax, TAG, 5, false, EXCHANGE, KEY, properties, source, 11, length);
-
-        assertThat(ByteBufUtil.equals(fromArray, fromBuffer)).isTrue();
-        assertThat(source.readerIndex()).isEqualTo(3);
-        assertThat(fromArray.readableBytes())
-                .isEqualTo(FrameEncoder.deliveryLength(frameMax, TAG, EXCHANGE, KEY, properties, length));
-        List<RawFrame> frames = frames(fromArray);
-        assertThat(frames).allMatch(frame -> frame.channel() == 7 && frame.payload().length + 8 <= frameMax);
-        assertThat(frames.get(0).isMethod(60, 60)).isTrue();
-        assertThat(frames.get(1).type()).isEqualTo(2);
-        assertThat(frames).hasSize(2 + (length + frameMax - 9) / (frameMax - 8));
-        assertThat(bodyOf(frames)).isEqualTo(Arrays.copyOfRange(body, 11, 11 + length));
-        source.release();
-        fromBuffer.release();
-    }
-
-    @Test
-    void shouldNotSplitWithoutAFrameMax() {
-        ByteBuf out = Unpooled.buffer();
-        FrameEncoder.bodyFrames(out, 1, 0, new byte[300_000], 0, 300_000);
-        assertThat(frames(out)).hasSize(1);
-        assertThat(out.readableBytes()).isEqualTo(FrameEncoder.bodyFramesLength(0, 300_000));
     }
 
     @Test

@@ -130,8 +130,8 @@ public final class HostileFramesFuzz {
                     .setHeader("x-death", List.of(headers)).remove(BasicProperty.EXPIRATION).build();
             check(edited.headers().size() >= 1, "an edit is lost");
             ByteBuf out = Unpooled.buffer();
-            FrameEncoder.contentHeader(out, 1, header.bodySize(), properties);
-            check(out.readableBytes() == properties.headerFrameLength(), "a wrong length");
+            FrameEncoder.contentHeader(out, 1, header.bodySize(), properties.bytes());
+            check(out.readableBytes() == FrameEncoder.contentHeaderLength(properties.bytes()), "a wrong length");
             rewrite(headers);
         } else if (call instanceof RecordingFrameHandler.Publish publish) {
             ShortString.of(publish.exchange());

@@ -25,10 +25,7 @@ public final class Amqp10FrameWriter {
     public static final int TRANSFER_BYTES = 48;
 
     /** The descriptor of the accepted outcome (§3.4). */
-    public static final int ACCEPTED = 0x24;
-
-    /** The descriptor of the released outcome. */
-    public static final int RELEASED = 0x26;
+    private static final int ACCEPTED = 0x24;
 
     private Amqp10FrameWriter() {}
 
@@ -140,13 +137,11 @@ public final class Amqp10FrameWriter {
     }
 
     /**
-     * Writes a disposition (§2.7.6) with an outcome that has no fields.
+     * Writes a disposition (§2.7.6) with the accepted outcome.
      *
-     * @param receiver whether we are the receiver of the deliveries
-     * @param outcome {@link #ACCEPTED} or {@link #RELEASED}
+     * @param receiver whether the broker is the receiver of the deliveries
      */
-    public static void disposition(
-            ByteBuf out, int channel, boolean receiver, int first, int last, boolean settled, int outcome) {
+    public static void accept(ByteBuf out, int channel, boolean receiver, int first, int last, boolean settled) {
         int start = begin(out, channel, DISPOSITION);
         int list = list(out, 5);
         bool(out, receiver);
@@ -159,7 +154,7 @@ public final class Amqp10FrameWriter {
         bool(out, settled);
         out.writeByte(DESCRIBED);
         out.writeByte(ULONG_SMALL);
-        out.writeByte(outcome);
+        out.writeByte(ACCEPTED);
         out.writeByte(LIST_0);
         endList(out, list);
         endTransfer(out, start);

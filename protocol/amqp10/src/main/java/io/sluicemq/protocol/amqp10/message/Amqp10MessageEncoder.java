@@ -1,13 +1,11 @@
 package io.sluicemq.protocol.amqp10.message;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.ChunkedOutput;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.OutputHold;
 import io.sluicemq.api.PortableMessage;
 import io.sluicemq.base.SharedArrayCache;
-import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.function.BiConsumer;
 
@@ -19,7 +17,7 @@ import java.util.function.BiConsumer;
  * <p>The output is a generated {@code prefix} followed by ranges of the stored header and body, which are not copied
  * until written. An instance can be reused once its output is fully written. Not thread-safe.
  */
-public final class Amqp10MessageEncoder implements ChunkedOutput {
+public final class Amqp10MessageEncoder {
 
     /** An upper bound for the size of the header section. */
     static final int HEADER_BYTES = 32;
@@ -242,27 +240,8 @@ public final class Amqp10MessageEncoder implements ChunkedOutput {
 
     // ---- output
 
-    @Override
     public long length() {
         return (long) prefix.length() + (headTo - headFrom) + (bodyTo - bodyFrom);
-    }
-
-    @Override
-    public void copy(long position, ByteBuffer target) {
-        long at = position;
-        at += copy(at, prefix.bytes(), 0, prefix.length(), target);
-        at += copy(at - prefix.length(), head, headFrom, headTo, target);
-        copy(at - prefix.length() - (headTo - headFrom), body, bodyFrom, bodyTo, target);
-    }
-
-    private static int copy(long position, byte[] part, int from, int to, ByteBuffer target) {
-        if (position < 0 || position >= to - from) {
-            return 0;
-        }
-        int start = from + (int) position;
-        int length = Math.min(to - start, target.remaining());
-        target.put(part, start, length);
-        return length;
     }
 
     /** Writes the given range, which must lie within the encoded message. */

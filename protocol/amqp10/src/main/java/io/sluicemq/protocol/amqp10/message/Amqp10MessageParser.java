@@ -46,7 +46,6 @@ public final class Amqp10MessageParser {
     private boolean durable;
     private int priority;
     private long ttlMillis;
-    private long deliveryCount;
     private int deliveryTimeAt;
     private int deliveryDelayAt;
     private int ccAt;
@@ -100,7 +99,6 @@ public final class Amqp10MessageParser {
         durable = false;
         priority = DEFAULT_PRIORITY;
         ttlMillis = NONE;
-        deliveryCount = 0;
         deliveryTimeAt = -1;
         deliveryDelayAt = -1;
         ccAt = -1;
@@ -197,8 +195,7 @@ public final class Amqp10MessageParser {
             case MessageSectionCode.DURABLE -> durable = EncodedValueReader.bool(bytes, at);
             case MessageSectionCode.PRIORITY -> priority = (int) EncodedValueReader.integer(bytes, at);
             case MessageSectionCode.TTL -> ttlMillis = EncodedValueReader.integer(bytes, at);
-            case MessageSectionCode.DELIVERY_COUNT -> deliveryCount = EncodedValueReader.integer(bytes, at);
-            default -> { /* the broker sets first-acquirer itself */ }
+            default -> { /* the broker sets first-acquirer and delivery-count itself */ }
         }
     }
 
@@ -303,26 +300,6 @@ public final class Amqp10MessageParser {
 
     // ---- fields
 
-    /** Returns the durable flag, which defaults to false. */
-    public boolean durable() {
-        return durable;
-    }
-
-    /** Returns the priority, from 0 to 255, or {@link #DEFAULT_PRIORITY} if absent. */
-    public int priority() {
-        return priority;
-    }
-
-    /** Returns the time to live, at most 2^32 - 1, or {@link #NONE}. */
-    public long ttlMillis() {
-        return ttlMillis;
-    }
-
-    /** Returns the number of earlier failed deliveries reported by the sender. */
-    public long deliveryCount() {
-        return deliveryCount;
-    }
-
     /** Returns the scheduled delivery time in epoch milliseconds, or {@link #NONE}. */
     public long deliveryTimeMillis() {
         return deliveryTimeAt < 0 ? NONE : Math.max(0, EncodedValueReader.integer(bytes, deliveryTimeAt));
@@ -347,11 +324,6 @@ public final class Amqp10MessageParser {
     /** Returns the subject, or null. On a link to an exchange it is the routing key. */
     public String subject() {
         return text(MessageSectionCode.SUBJECT);
-    }
-
-    /** Returns the reply address, or null. */
-    public String replyTo() {
-        return text(MessageSectionCode.REPLY_TO);
     }
 
     /** Returns the message group, or null. */
@@ -397,11 +369,7 @@ public final class Amqp10MessageParser {
 
     /** Returns whether the message has only a body and an optional footer. */
     boolean bodyOnly() {
-        return bodyFrom == from && hasBody();
-    }
-
-    public boolean hasBody() {
-        return hasBody;
+        return bodyFrom == from && hasBody;
     }
 
     // ---- conversion

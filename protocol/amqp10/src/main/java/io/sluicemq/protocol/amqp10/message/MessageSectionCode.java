@@ -19,7 +19,6 @@ final class MessageSectionCode {
     static final int PRIORITY = 1;
     static final int TTL = 2;
     static final int FIRST_ACQUIRER = 3;
-    static final int DELIVERY_COUNT = 4;
     static final int HEADER_FIELDS = 5;
 
     /** Fields of the properties (§3.2.4). */

@@ -150,7 +150,7 @@ final class Amqp10MessageParserTest {
         symbolic.raw(0, 0x80, 0, 0, 0, 0, 0, 0, 0, 0x75, 0xA0, 0);
 
         assertThat(message(symbolic).durable()).isTrue();
-        assertThat(read(symbolic).hasBody()).isTrue();
+        assertThat(message(symbolic).body()).isNotEmpty();
     }
 
     @ParameterizedTest

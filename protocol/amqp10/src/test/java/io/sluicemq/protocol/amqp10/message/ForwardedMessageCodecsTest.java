@@ -2,9 +2,9 @@ package io.sluicemq.protocol.amqp10.message;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.netty.buffer.Unpooled;
 import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
@@ -37,9 +37,9 @@ class ForwardedMessageCodecsTest {
     }
 
     private byte[] encoded() {
-        ByteBuffer bytes = ByteBuffer.allocate((int) encoder.length());
-        encoder.copy(0, bytes);
-        return bytes.array();
+        byte[] bytes = new byte[(int) encoder.length()];
+        encoder.write(0, bytes.length, Unpooled.wrappedBuffer(bytes).clear());
+        return bytes;
     }
 
     @Test

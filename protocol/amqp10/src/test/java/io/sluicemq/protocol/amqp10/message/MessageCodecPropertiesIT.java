@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.Message;
-import java.nio.ByteBuffer;
 import java.util.Arrays;
 import net.jqwik.api.Arbitrary;
 import net.jqwik.api.Example;
@@ -82,8 +81,11 @@ final class MessageCodecPropertiesIT {
         Header header = ProtonReader.find(encoded, Header.class);
         var properties = ProtonReader.find(encoded, org.apache.qpid.protonj2.types.messaging.Properties.class);
         if (header != null) {
-            assertThat(message.durable()).isEqualTo(header.isDurable());
-            assertThat(message.ttlMillis()).isEqualTo(header.hasTimeToLive() ? header.getTimeToLive() : -1);
+            Message stored = message.toMessage("", "", null, NOW);
+            assertThat(stored.durable()).isEqualTo(header.isDurable());
+            if (message.absoluteExpiryMillis() == Amqp10MessageParser.NONE) {
+                assertThat(stored.ttlMillis()).isEqualTo(header.hasTimeToLive() ? header.getTimeToLive() : -1);
+            }
         }
         if (properties != null) {
             assertThat(message.to()).isEqualTo(properties.getTo());
@@ -91,7 +93,7 @@ final class MessageCodecPropertiesIT {
             assertThat(message.groupId()).isEqualTo(properties.getGroupId());
         }
         assertThat(ProtonReader.sections(encoded).stream().filter(section -> !(section instanceof DeliveryAnnotations)))
-                .hasSizeGreaterThanOrEqualTo(message.hasBody() ? 1 : 0);
+                .hasSizeGreaterThanOrEqualTo(message.body().length > 0 ? 1 : 0);
     }
 
     @Property(tries = 300)
@@ -119,16 +121,13 @@ final class MessageCodecPropertiesIT {
         Amqp10MessageEncoder outgoing = new Amqp10MessageEncoder().prepare(StubDelivery.first(read(encoded)), NOW);
         byte[] whole = sent(outgoing);
 
-        ByteBuffer late = ByteBuffer.allocate(whole.length);
-        ByteBuf early = Unpooled.buffer();
+        ByteBuf out = Unpooled.buffer();
         for (int at = 0; at < whole.length; at += range) {
             int length = Math.min(range, whole.length - at);
-            outgoing.copy(at, late.slice(at, length));
-            outgoing.write(at, length, early);
+            outgoing.write(at, length, out);
         }
 
-        assertThat(late.array()).isEqualTo(whole);
-        assertThat(Arrays.copyOf(early.array(), early.readableBytes())).isEqualTo(whole);
+        assertThat(Arrays.copyOf(out.array(), out.readableBytes())).isEqualTo(whole);
     }
 
     // ---- untrusted input

@@ -77,11 +77,7 @@ public final class LoginSequence {
                 listener);
     }
 
-    public boolean awaitsResponse() {
-        return onResponse != null;
-    }
-
-    /** Continues the exchange. Call only if {@link #awaitsResponse}. */
+    /** Continues the exchange. Call once after each {@link Listener#onChallenge}. */
     public void respond(byte[] response) {
         Consumer<byte[]> next = Objects.requireNonNull(onResponse);
         onResponse = null;

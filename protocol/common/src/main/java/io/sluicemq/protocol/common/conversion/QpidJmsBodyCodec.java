@@ -120,13 +120,11 @@ public final class QpidJmsBodyCodec {
         return text;
     }
 
-    /** Encodes a stream message; returns null if a value cannot be represented. */
-    public static byte @Nullable [] encode(List<?> list) {
-        return encode(list, false);
-    }
-
-    /** @param approximate whether a value that cannot be represented becomes the UTF-8 bytes of its text */
-    static byte @Nullable [] encode(List<?> list, boolean approximate) {
+    /**
+     * Encodes a stream message. A value that cannot be represented makes the result null or, if {@code approximate},
+     * becomes the UTF-8 bytes of its text.
+     */
+    public static byte @Nullable [] encode(List<?> list, boolean approximate) {
         ByteArrayBuilder out = new ByteArrayBuilder();
         for (Object value : list) {
             if (!put(out, value) && !(approximate && put(out, textOf(value)))) {

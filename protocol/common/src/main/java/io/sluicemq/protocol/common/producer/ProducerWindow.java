@@ -41,24 +41,18 @@ public abstract class ProducerWindow {
     /** Sends a change of {@link #remaining}: a grant if positive, a revocation if negative. */
     protected abstract void onCreditChanged(int deltaMessages);
 
-    /** Returns the credit to add: a top-up to {@code target} once half of it is used. */
-    protected int creditToGrant(int target) {
-        return credit > target / 2 ? 0 : target - credit;
-    }
+    /** Returns the credit to add, given the credit that the window allows in total. */
+    protected abstract int creditToGrant(int target);
 
     /** Returns how much of a delayed grant the producer still needs. */
-    protected int creditStillNeeded(int granted) {
-        return granted;
-    }
+    protected abstract int creditStillNeeded(int granted);
+
+    /** Returns whether the client's transaction has acknowledgements, whose commit may free capacity. */
+    protected abstract boolean hasUncommittedAcknowledgements();
 
     /** Returns the size of the messages that have arrived but are not admitted yet. */
     protected long waitingBytes() {
         return producer().parkedBytes();
-    }
-
-    /** Returns whether the client's transaction has acknowledgements, whose commit may free capacity. */
-    protected boolean hasUncommittedAcknowledgements() {
-        return false;
     }
 
     /** Starts reserving capacity for a producer with a fixed destination. */

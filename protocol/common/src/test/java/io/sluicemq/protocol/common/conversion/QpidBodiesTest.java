@@ -66,7 +66,7 @@ final class QpidBodiesTest {
         String stream = TYPED.substring(TYPED.indexOf("0a7600"));
 
         assertThat(QpidJmsBodyCodec.list(data(stream))).isEqualTo(values);
-        assertThat(HexFormat.of().formatHex(QpidJmsBodyCodec.encode(values))).isEqualTo(stream);
+        assertThat(HexFormat.of().formatHex(QpidJmsBodyCodec.encode(values, false))).isEqualTo(stream);
         assertThat(QpidJmsBodyCodec.map(data("000000016bc3a9000a7600"))).isEqualTo(Map.of("ké", "v"));
     }
 
