@@ -53,9 +53,12 @@ public interface ConsumerTarget {
     /** Returns the bytes written to the socket, or another value that grows while a large message is sent. */
     long sentBytes();
 
-    /** A message is waiting for credit. Not repeated until {@link ConsumerHandle#grant} is called. */
-    void onCreditNeeded();
+    /**
+     * A message is waiting for {@linkplain ConsumerSpec.CreditMode#SHARED shared credit}. Not repeated until
+     * {@link ConsumerHandle#grant} is called, and never called in the other credit modes.
+     */
+    default void onCreditNeeded() {}
 
-    /** Returns granted credit that was not used. */
-    void onCreditReturned(int messages);
+    /** Returns shared credit that was not used. */
+    default void onCreditReturned(int messages) {}
 }

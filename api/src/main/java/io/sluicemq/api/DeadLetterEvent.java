@@ -1,5 +1,6 @@
 package io.sluicemq.api;
 
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -66,6 +67,11 @@ public record DeadLetterEvent(
         /** Returns the name used in the dead-letter history. */
         public String label() {
             return label;
+        }
+
+        /** Returns null unless the value is a {@link #label}. */
+        public static @Nullable Reason fromLabel(@Nullable Object label) {
+            return Arrays.stream(values()).filter(each -> each.label.equals(label)).findFirst().orElse(null);
         }
     }
 }

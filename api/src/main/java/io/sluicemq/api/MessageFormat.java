@@ -19,11 +19,19 @@ public interface MessageFormat {
     Map<String, @Nullable Object> headers(Message message);
 
     /** Returns the dead-letter history supplied by the sender, newest first, without malformed entries. */
-    List<DeadLetterEvent> senderSuppliedDeaths(Message message);
+    default List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
+        return List.of();
+    }
+
+    /** Returns the broker's dead-letter history or, if that is empty, the sender's. */
+    default List<DeadLetterEvent> deaths(Message message) {
+        return message.deaths().isEmpty() ? senderSuppliedDeaths(message) : message.deaths();
+    }
 
     /** The message's time-to-live in milliseconds as the sender wrote it, for the dead-letter history; null if none. */
-    @Nullable
-    String originalExpiration(Message message);
+    default @Nullable String originalExpiration(Message message) {
+        return message.ttlMillis() == Message.NO_TTL ? null : Long.toString(message.ttlMillis());
+    }
 
     /**
      * Resolves a selector identifier: an application header or a {@code JMS…} field (Jakarta Messaging §3.8.1.1).
@@ -45,8 +53,6 @@ public interface MessageFormat {
                 null,
                 Map.of(),
                 Map.of(),
-                headers(message),
-                message.deaths().isEmpty() ? senderSuppliedDeaths(message) : message.deaths(),
-                new PortableMessage.Body.Data(message.body()));
+                headers(message), deaths(message), new PortableMessage.Body.Data(message.body()));
     }
 }

@@ -30,6 +30,17 @@ public record PortableMessage(
     /** The annotation that holds the JMS message type as a Byte, as defined by the AMQP JMS mapping. */
     public static final String JMS_TYPE = "x-opt-jms-msg-type";
 
+    /** The annotation that holds the kind of the reply destination as a Byte: bit 0 for topic, bit 1 for temporary. */
+    public static final String JMS_REPLY_TO = "x-opt-jms-reply-to";
+
+    /** The annotation that holds the AMQP 0-x app-id as a String. */
+    public static final String APP_ID = "x-basic-app-id";
+
+    /** The priority of a message that has none (Jakarta Messaging §3.4.10). */
+    public static final int DEFAULT_JMS_PRIORITY = 4;
+
+    public static final int MAX_JMS_PRIORITY = 9;
+
     /** The annotation that holds the additional routing keys as a List of Strings. */
     public static final String CC = "x-cc";
 
@@ -93,5 +104,10 @@ public record PortableMessage(
     /** Returns a property's value if it is a string, otherwise null. */
     public @Nullable String text(Property property) {
         return properties.get(property) instanceof String text ? text : null;
+    }
+
+    /** Returns the priority within the JMS range. */
+    public int jmsPriority() {
+        return priority == null ? DEFAULT_JMS_PRIORITY : Math.min(priority, MAX_JMS_PRIORITY);
     }
 }

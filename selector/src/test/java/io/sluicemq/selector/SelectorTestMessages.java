@@ -1,6 +1,5 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFormat;
 import java.util.List;
@@ -23,15 +22,5 @@ record SelectorTestMessages(Map<String, Object> headers) implements MessageForma
     @Override
     public Map<String, Object> headers(Message message) {
         return headers;
-    }
-
-    @Override
-    public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
-        return List.of();
-    }
-
-    @Override
-    public String originalExpiration(Message message) {
-        return null;
     }
 }

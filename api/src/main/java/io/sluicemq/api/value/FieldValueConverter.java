@@ -93,7 +93,7 @@ public final class FieldValueConverter {
         }
         Map<String, @Nullable Object> table = new LinkedHashMap<>();
         map.forEach((key, value) -> {
-            String name = key instanceof Symbol symbol ? symbol.name() : String.valueOf(toField(key, depth));
+            String name = String.valueOf(toField(key, depth));
             if (fitsShortString(name)) {
                 table.put(name, toField(value, depth));
             }

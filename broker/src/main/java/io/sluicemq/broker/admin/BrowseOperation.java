@@ -87,14 +87,4 @@ final class BrowseOperation implements ConsumerTarget {
     public long sentBytes() {
         return bytes;
     }
-
-    @Override
-    public void onCreditNeeded() {
-        throw new IllegalStateException("a queue browser does not use shared credit");
-    }
-
-    @Override
-    public void onCreditReturned(int messages) {
-        throw new IllegalStateException("a queue browser does not use shared credit");
-    }
 }

@@ -877,16 +877,6 @@ public final class ServerSession
         public long sentBytes() {
             return 0;
         }
-
-        @Override
-        public void onCreditNeeded() {
-            throw new IllegalStateException("a get request does not use credit");
-        }
-
-        @Override
-        public void onCreditReturned(int messages) {
-            throw new IllegalStateException("a get request does not use credit");
-        }
     }
 
     @Override

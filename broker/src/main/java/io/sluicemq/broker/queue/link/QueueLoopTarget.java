@@ -38,14 +38,4 @@ record QueueLoopTarget(Consumer<QueueEntry> entries, Consumer<String> cancelled)
     public long sentBytes() {
         return 0;
     }
-
-    @Override
-    public void onCreditNeeded() {
-        throw new IllegalStateException("a link does not use shared credit");
-    }
-
-    @Override
-    public void onCreditReturned(int messages) {
-        throw new IllegalStateException("a link does not use shared credit");
-    }
 }

@@ -448,7 +448,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
                 number,
                 fault.code().code(),
                 Amqp091ErrorMapper.replyText(fault),
-                fault.classId() << 16 | fault.methodId());
+                fault.method());
         release();
     }
 

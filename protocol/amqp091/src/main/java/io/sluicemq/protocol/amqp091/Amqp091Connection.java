@@ -380,7 +380,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
             case HANDSHAKE, RUNNING, CLOSING_BY_PEER -> {
                 log().log(LogEvent.CONNECTION_ERROR, "Connection error in state {}, {}: {}",
                         stateName(),
-                        MethodId.name(fault.classId() << 16 | fault.methodId()),
+                        MethodId.name(fault.method()),
                         Amqp091ErrorMapper.replyText(fault));
                 closeWith(fault);
             }
@@ -397,7 +397,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
     private void closeWith(ProtocolFault fault) {
         FrameEncoder.connectionClose(
                 out(), version(), fault.code().code(), Amqp091ErrorMapper.replyText(fault),
-                fault.classId() << 16 | fault.methodId());
+                fault.method());
         if (fault.streamLost() || handshake.user() == null) {
             close();
             return;
@@ -433,7 +433,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
     void logChannelFault(Amqp091Channel channel, ProtocolFault fault) {
         log().log(LogEvent.CHANNEL_ERROR, "Channel {} error, {}: {}",
                 channel.number(),
-                MethodId.name(fault.classId() << 16 | fault.methodId()),
+                MethodId.name(fault.method()),
                 Amqp091ErrorMapper.replyText(fault));
     }
 

@@ -24,9 +24,6 @@ public final class Amqp091MessageFormat implements MessageFormat {
 
     public static final Amqp091MessageFormat INSTANCE = new Amqp091MessageFormat();
 
-    private static final String APP_ID = "x-basic-app-id";
-    private static final int DEFAULT_PRIORITY = 4;
-
     private Amqp091MessageFormat() {}
 
     @Override
@@ -67,7 +64,7 @@ public final class Amqp091MessageFormat implements MessageFormat {
     public Object selectorValue(Message message, String identifier) {
         BasicProperties properties = BasicProperties.of(message.header());
         return switch (identifier) {
-            case "JMSPriority" -> properties.has(BasicProperty.PRIORITY) ? properties.priority() : DEFAULT_PRIORITY;
+            case "JMSPriority" -> properties.has(BasicProperty.PRIORITY) ? properties.priority() : PortableMessage.DEFAULT_JMS_PRIORITY;
             case "JMSDeliveryMode" -> message.durable() ? "PERSISTENT" : "NON_PERSISTENT";
             case "JMSTimestamp" ->
                 Amqp091ToPortableConverter.creationTime(properties) instanceof Instant time
@@ -92,7 +89,7 @@ public final class Amqp091MessageFormat implements MessageFormat {
      */
     public static Message message(AdminPublishRequest publication) {
         Map<String, Object> annotations =
-                publication.appId() == null ? Map.of() : Map.of(APP_ID, publication.appId());
+                publication.appId() == null ? Map.of() : Map.of(PortableMessage.APP_ID, publication.appId());
         PortableMessage portable = new PortableMessage(
                 publication.priority(), publication.properties(), annotations, publication.headers(), List.of(),
                 new PortableMessage.Body.Data(publication.body()));

@@ -95,14 +95,4 @@ final class DirectReplyToConsumer implements ConsumerTarget {
     public long sentBytes() {
         return 0;
     }
-
-    @Override
-    public void onCreditNeeded() {
-        throw new IllegalStateException("direct reply-to consumers do not use credit");
-    }
-
-    @Override
-    public void onCreditReturned(int messages) {
-        throw new IllegalStateException("direct reply-to consumers do not use credit");
-    }
 }

@@ -69,8 +69,7 @@ class Amqp091ErrorMapperTest {
     void shouldUseRabbitMqCodesAndTexts(BrokerError error, String expected) {
         ProtocolFault fault = Amqp091ErrorMapper.of(error, MethodId.QUEUE_DECLARE);
         assertThat(fault.code().code() + " " + Amqp091ErrorMapper.replyText(fault)).isEqualTo(expected);
-        assertThat(fault.classId()).isEqualTo(50);
-        assertThat(fault.methodId()).isEqualTo(10);
+        assertThat(fault.method()).isEqualTo(50 << 16 | 10);
     }
 
     @Test

@@ -2,7 +2,6 @@ package io.sluicemq.protocol.amqp091;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFormat;
 import io.sluicemq.api.PortableMessage;
@@ -24,16 +23,6 @@ class ConvertedMessageContentTest {
         @Override
         public Map<String, Object> headers(Message message) {
             return Map.of("n", 1);
-        }
-
-        @Override
-        public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
-            return List.of();
-        }
-
-        @Override
-        public String originalExpiration(Message message) {
-            return null;
         }
 
         @Override

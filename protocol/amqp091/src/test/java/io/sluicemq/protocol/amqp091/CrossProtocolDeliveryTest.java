@@ -40,16 +40,6 @@ class CrossProtocolDeliveryTest {
         }
 
         @Override
-        public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
-            return List.of();
-        }
-
-        @Override
-        public String originalExpiration(Message message) {
-            return null;
-        }
-
-        @Override
         public PortableMessage toPortable(Message message) {
             return content;
         }

@@ -652,16 +652,6 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
         return current.sentBytes();
     }
 
-    @Override
-    public void onCreditNeeded() {
-        throw new IllegalStateException("AMQP 1.0 links do not use shared consumer credit");
-    }
-
-    @Override
-    public void onCreditReturned(int messages) {
-        throw new IllegalStateException("AMQP 1.0 links do not use shared consumer credit");
-    }
-
     // ---- shutdown
 
     @Override

@@ -8,7 +8,6 @@ import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFormat;
 import io.sluicemq.api.SaslExchange;
@@ -152,16 +151,6 @@ final class MinimalConnection extends ProtocolConnection implements MessageForma
     @Override
     public Map<String, Object> headers(Message message) {
         return Map.of();
-    }
-
-    @Override
-    public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
-        return List.of();
-    }
-
-    @Override
-    public String originalExpiration(Message message) {
-        return null;
     }
 
     /** Accepts every user whose password is {@code secret}. */

@@ -248,11 +248,5 @@ final class ClusterWorkload implements SessionListener {
         public long sentBytes() {
             return 0;
         }
-
-        @Override
-        public void onCreditNeeded() {}
-
-        @Override
-        public void onCreditReturned(int messages) {}
     }
 }

@@ -265,16 +265,6 @@ final class LinkWorkload implements SessionListener {
         }
 
         @Override
-        public void onCreditNeeded() {
-            throw new InvariantViolationError("the consumer does not use shared credit");
-        }
-
-        @Override
-        public void onCreditReturned(int messages) {
-            throw new InvariantViolationError("the consumer does not use shared credit");
-        }
-
-        @Override
         public String toString() {
             return selector == null ? queue : queue + " where " + selector.text();
         }

@@ -21,7 +21,6 @@ import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -29,9 +28,7 @@ import org.jspecify.annotations.Nullable;
 final class Amqp010Converter {
 
     private static final String GROUP_SEQUENCE = "JMSXGroupSeq";
-    private static final String APP_ID = "x-basic-app-id";
     private static final String JMS_ANNOTATIONS = "x-opt-jms-";
-    private static final String REPLY_TO_TYPE = "x-opt-jms-reply-to";
     private static final byte TOPIC = 1;
     /** Marks a body that consists of AMQP 1.0 sections. */
     private static final String SECTIONS = "x-amqp-1.0-body";
@@ -73,7 +70,7 @@ final class Amqp010Converter {
         annotations.keySet().removeIf(name -> !name.startsWith("x-"));
         headers.keySet().removeAll(annotations.keySet());
         if (header.properties().has("app-id")) {
-            annotations.put(APP_ID, header.text("app-id"));
+            annotations.put(PortableMessage.APP_ID, header.text("app-id"));
         }
         Body.Data data = new Body.Data(message.body());
         return new PortableMessage(
@@ -81,7 +78,7 @@ final class Amqp010Converter {
                 properties,
                 annotations,
                 headers,
-                message.deaths().isEmpty() ? message.format().senderSuppliedDeaths(message) : message.deaths(),
+                message.format().deaths(message),
                 sections ? new Body.Encoded(data) : QpidBodyConverter.decode(data, properties, annotations));
     }
 
@@ -121,8 +118,8 @@ final class Amqp010Converter {
         StructBuilder fields = StructType.MESSAGE_PROPERTIES.builder().set("content-length", content.body().length());
         Map<String, @Nullable Object> headers = new LinkedHashMap<>(portable.annotations());
         headers.keySet().removeIf(name -> name.startsWith(JMS_ANNOTATIONS));
-        if (headers.get(APP_ID) instanceof String id && setBinary(fields, "app-id", id)) {
-            headers.remove(APP_ID);
+        if (headers.get(PortableMessage.APP_ID) instanceof String id && setBinary(fields, "app-id", id)) {
+            headers.remove(PortableMessage.APP_ID);
         }
         headers.putAll(portable.headers());
         Map<Property, Object> properties = new EnumMap<>(Property.class);
@@ -146,10 +143,9 @@ final class Amqp010Converter {
     }
 
     private static StructBuilder deliveryProperties(Message message, PortableMessage portable) {
-        int priority = Objects.requireNonNullElse(portable.priority(), TransferHeader.DEFAULT_PRIORITY);
         StructBuilder delivery = StructType.DELIVERY_PROPERTIES
                 .builder()
-                .set("priority", Math.min(priority, TransferHeader.MAX_PRIORITY))
+                .set("priority", portable.jmsPriority())
                 .set("delivery-mode", message.durable() ? TransferHeader.PERSISTENT : TransferHeader.NON_PERSISTENT)
                 .set("exchange", message.exchange())
                 .set("routing-key", message.routingKey());
@@ -198,7 +194,7 @@ final class Amqp010Converter {
     }
 
     private static boolean setReplyTo(StructBuilder fields, String address, PortableMessage message) {
-        boolean topic = message.annotations().get(REPLY_TO_TYPE) instanceof Byte type && type == TOPIC;
+        boolean topic = message.annotations().get(PortableMessage.JMS_REPLY_TO) instanceof Byte type && type == TOPIC;
         QpidAddressConverter.Route route = QpidAddressConverter.toRoute(address, topic);
         StructBuilder replyTo = StructType.REPLY_TO.builder();
         boolean fits = setText(replyTo, "exchange", route.exchange()) && setText(replyTo, "routing-key", route.key());

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp010.message;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.Message;
+import io.sluicemq.api.PortableMessage;
 import io.sluicemq.protocol.amqp010.codec.EncodedMap;
 import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
@@ -16,11 +17,8 @@ import org.jspecify.annotations.Nullable;
 /** A view of a header segment, which is a sequence of size-prefixed structs. An absent struct has no fields. */
 public record TransferHeader(byte[] bytes, EncodedStruct delivery, EncodedStruct properties) {
 
-    public static final int MAX_PRIORITY = 9;
-
     static final int NON_PERSISTENT = 1;
     static final int PERSISTENT = 2;
-    static final int DEFAULT_PRIORITY = 4;
     static final String JMS_TYPE = "x-jms-type";
     static final String GROUP_ID = "JMSXGroupID";
 
@@ -76,7 +74,7 @@ public record TransferHeader(byte[] bytes, EncodedStruct delivery, EncodedStruct
     /** Throws {@link MalformedInputException} for values that would make a consumer's decoder fail. */
     public void validate() {
         long mode = delivery.has("delivery-mode") ? delivery.number("delivery-mode") : NON_PERSISTENT;
-        if (priority() > MAX_PRIORITY || (mode != NON_PERSISTENT && mode != PERSISTENT)) {
+        if (priority() > PortableMessage.MAX_JMS_PRIORITY || (mode != NON_PERSISTENT && mode != PERSISTENT)) {
             throw new MalformedInputException("invalid priority or delivery-mode");
         }
         if (properties.has("reply-to")) {
@@ -111,7 +109,7 @@ public record TransferHeader(byte[] bytes, EncodedStruct delivery, EncodedStruct
     }
 
     public int priority() {
-        return delivery.has("priority") ? (int) delivery.number("priority") : DEFAULT_PRIORITY;
+        return delivery.has("priority") ? (int) delivery.number("priority") : PortableMessage.DEFAULT_JMS_PRIORITY;
     }
 
     /** Returns the time-to-live, limited so that adding the current time cannot overflow. */

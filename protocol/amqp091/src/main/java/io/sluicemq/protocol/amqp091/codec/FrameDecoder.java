@@ -124,7 +124,7 @@ public final class FrameDecoder {
 
     private ProtocolFaultException framingError(String text) {
         streamLost = true;
-        return new ProtocolFaultException(new ProtocolFault(ReplyCode.FRAME_ERROR, text, 0, 0, true));
+        return new ProtocolFaultException(new ProtocolFault(ReplyCode.FRAME_ERROR, text, 0, true));
     }
 
     /** Copies short ranges as longs, because a bulk read from a direct buffer allocates a view. */

@@ -74,7 +74,7 @@ public final class Amqp091ToPortableConverter {
         put(Property.REPLY_TO_GROUP_ID, text(null, MessageConversionConstants.REPLY_TO_GROUP_ID));
         put(Property.CREATION_TIME, creationTime(basic));
         readGroup();
-        annotate(MessageConversionConstants.APP_ID, basic.appId());
+        annotate(PortableMessage.APP_ID, basic.appId());
         annotate(MessageConversionConstants.CLUSTER_ID, basic.clusterId());
         Body.Data data = new Body.Data(message.body());
         Body body = encoded ? new Body.Encoded(data) : QpidBodyConverter.decode(data, properties, annotations);
@@ -83,7 +83,7 @@ public final class Amqp091ToPortableConverter {
                 properties,
                 annotations,
                 headers,
-                message.deaths().isEmpty() ? message.format().senderSuppliedDeaths(message) : message.deaths(),
+                message.format().deaths(message),
                 body);
     }
 

@@ -16,9 +16,7 @@ final class MessageConversionConstants {
     static final String GROUP_ID = "JMSXGroupID";
     static final String GROUP_SEQUENCE = "JMSXGroupSeq";
 
-    /** Annotations for properties that exist only in AMQP 0-9-1. */
-    static final String APP_ID = "x-basic-app-id";
-
+    /** The annotation for a property that exists only in AMQP 0-9-1. */
     static final String CLUSTER_ID = "x-basic-cluster-id";
 
     /** The type property of a message whose body consists of AMQP 1.0 sections (RabbitMQ convention). */

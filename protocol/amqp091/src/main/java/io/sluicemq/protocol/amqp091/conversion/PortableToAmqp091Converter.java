@@ -83,7 +83,7 @@ public final class PortableToAmqp091Converter {
         message.annotations().forEach((name, value) -> {
             switch (name) {
                 case PortableMessage.CC -> editor.setHeader("CC", FieldValueConverter.toField(value, 1));
-                case MessageConversionConstants.APP_ID -> annotation(BasicProperty.APP_ID, name, value);
+                case PortableMessage.APP_ID -> annotation(BasicProperty.APP_ID, name, value);
                 case MessageConversionConstants.CLUSTER_ID -> annotation(BasicProperty.CLUSTER_ID, name, value);
                 case PortableMessage.JMS_TYPE -> {
                     if (!isImpliedByContentType()) {

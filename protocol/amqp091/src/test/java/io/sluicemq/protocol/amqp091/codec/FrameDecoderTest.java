@@ -357,7 +357,7 @@ class FrameDecoderTest {
         var e = catchThrowableOfType(ProtocolFaultException.class, () -> decoder.decode(in, recorder));
         assertThat(e).isNotNull();
         assertThat(e.fault()).usingRecursiveComparison().ignoringFields("text")
-                .isEqualTo(new ProtocolFault(code, "", classId, methodId, false));
+                .isEqualTo(new ProtocolFault(code, "", classId << 16 | methodId, false));
         assertThat(recorder.calls).isEmpty();
     }
 }

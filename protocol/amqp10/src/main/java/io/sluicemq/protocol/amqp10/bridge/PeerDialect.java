@@ -1,7 +1,6 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
+import io.sluicemq.protocol.common.message.QpidAddressConverter;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
@@ -39,7 +38,7 @@ enum PeerDialect {
     /** @param template null for the product's queue address */
     String address(String template, String queue) {
         String usual = this == RABBITMQ ? "/queues/" + LinkEntry.PLACEHOLDER : LinkEntry.PLACEHOLDER;
-        String name = this == RABBITMQ ? URLEncoder.encode(queue, StandardCharsets.UTF_8).replace("+", "%20") : queue;
+        String name = this == RABBITMQ ? QpidAddressConverter.encoded(queue) : queue;
         return Objects.requireNonNullElse(template, usual).replace(LinkEntry.PLACEHOLDER, name);
     }
 

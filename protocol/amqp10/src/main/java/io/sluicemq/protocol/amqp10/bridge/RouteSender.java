@@ -411,14 +411,4 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
     public long sentBytes() {
         return link == null ? 0 : link.sentBytes();
     }
-
-    @Override
-    public void onCreditNeeded() {
-        throw new IllegalStateException("link consumers do not use shared credit");
-    }
-
-    @Override
-    public void onCreditReturned(int messages) {
-        throw new IllegalStateException("link consumers do not use shared credit");
-    }
 }

@@ -3,7 +3,6 @@ package io.sluicemq.protocol.amqp10.management;
 import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.value.FieldValueConverter;
 import java.net.URLDecoder;
-import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -32,10 +31,6 @@ record ManagementFields(Map<?, ?> values) {
     /** Decodes a name. A plus sign is literal even in a query, where the Java client does not escape it. */
     static String decode(String segment) {
         return checkLength(URLDecoder.decode(segment.replace("+", "%2B"), StandardCharsets.UTF_8));
-    }
-
-    static String encode(String name) {
-        return URLEncoder.encode(name, StandardCharsets.UTF_8).replace("+", "%20");
     }
 
     private static String checkLength(String name) {

@@ -14,6 +14,7 @@ import io.sluicemq.api.value.UnsignedLong;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.message.ManagementRequest;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import io.sluicemq.protocol.common.message.QpidAddressConverter;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -155,9 +156,9 @@ public final class ManagementOperation {
     }
 
     private static Map<String, Object> toMap(BindingSpec binding) {
-        String location = "/bindings/src=" + ManagementFields.encode(binding.source())
-                + (binding.toExchange() ? ";dste=" : ";dstq=") + ManagementFields.encode(binding.destination())
-                + ";key=" + ManagementFields.encode(binding.routingKey()) + ";args=" + argumentsHash(binding);
+        String location = "/bindings/src=" + QpidAddressConverter.encoded(binding.source())
+                + (binding.toExchange() ? ";dste=" : ";dstq=") + QpidAddressConverter.encoded(binding.destination())
+                + ";key=" + QpidAddressConverter.encoded(binding.routingKey()) + ";args=" + argumentsHash(binding);
         return Map.of(
                 "source", binding.source(),
                 binding.toExchange() ? "destination_exchange" : "destination_queue", binding.destination(),

@@ -178,7 +178,7 @@ public final class Amqp10MessageParser {
             }
             at = next;
         }
-        validator.checkFilled(at, end);
+        EncodedValueValidator.checkEnd(at, end);
         return end;
     }
 
@@ -222,7 +222,7 @@ public final class Amqp10MessageParser {
             }
             at = next;
         }
-        validator.checkFilled(at, end);
+        EncodedValueValidator.checkEnd(at, end);
         return end;
     }
 
@@ -257,7 +257,7 @@ public final class Amqp10MessageParser {
             }
             at = next;
         }
-        validator.checkFilled(at, end);
+        EncodedValueValidator.checkEnd(at, end);
         return end;
     }
 
@@ -294,7 +294,7 @@ public final class Amqp10MessageParser {
             hasDuplicateId |= EncodedValueReader.isText(bytes, at, DUPLICATE_ID);
             at = validator.itemEnd(value, end);
         }
-        validator.checkFilled(at, end);
+        EncodedValueValidator.checkEnd(at, end);
         return end;
     }
 

@@ -7,6 +7,7 @@ import io.sluicemq.api.PortableMessage.Property;
 import io.sluicemq.api.value.Array;
 import io.sluicemq.api.value.Symbol;
 import io.sluicemq.api.value.UnsignedInteger;
+import io.sluicemq.protocol.common.message.JmsMessageType;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -17,8 +18,6 @@ import java.util.Map;
 /** Converts an AMQP 1.0 message to the protocol-neutral form. See docs/conversion.md for the mapping. */
 final class Amqp10ToPortableConverter {
 
-    private static final int JMS_MAP = 2;
-    private static final int JMS_STREAM = 4;
     private static final String TEXT = "text/plain";
     private static final Property[] PROPERTIES = Property.values();
 
@@ -63,9 +62,7 @@ final class Amqp10ToPortableConverter {
                 properties,
                 annotations,
                 headers,
-                message.deaths().isEmpty()
-                        ? Amqp10MessageFormat.INSTANCE.senderSuppliedDeaths(message)
-                        : message.deaths(),
+                message.format().deaths(message),
                 body);
     }
 
@@ -114,7 +111,7 @@ final class Amqp10ToPortableConverter {
         return switch (first) {
             case MessageSectionCode.DATA -> readData(body);
             case MessageSectionCode.AMQP_VALUE -> readValue(body, EncodedValueReader.end(body, 1));
-            case MessageSectionCode.AMQP_SEQUENCE -> isJms(JMS_STREAM) ? readSequences(body) : asSent();
+            case MessageSectionCode.AMQP_SEQUENCE -> isJms(JmsMessageType.STREAM) ? readSequences(body) : asSent();
             default -> new Body.Empty();
         };
     }
@@ -154,10 +151,10 @@ final class Amqp10ToPortableConverter {
             int from = EncodedValueReader.content(body, value);
             return new Body.Data(body, from, EncodedValueReader.end(body, value) - from);
         }
-        if (Amqp10TypeCode.isMap(code) && isJms(JMS_MAP)) {
+        if (Amqp10TypeCode.isMap(code) && isJms(JmsMessageType.MAP)) {
             return new Body.Fields((Map<?, ?>) Amqp10ValueDecoder.decode(body, value), asSent());
         }
-        if (Amqp10TypeCode.isList(code) && isJms(JMS_STREAM)) {
+        if (Amqp10TypeCode.isList(code) && isJms(JmsMessageType.STREAM)) {
             return new Body.Elements((List<?>) Amqp10ValueDecoder.decode(body, value), asSent());
         }
         return asSent();
@@ -174,10 +171,10 @@ final class Amqp10ToPortableConverter {
         return new Body.Elements(elements, asSent());
     }
 
-    private boolean isJms(int type) {
+    private boolean isJms(JmsMessageType type) {
         return switch (annotations.get(PortableMessage.JMS_TYPE)) {
-            case Byte number -> number == type;
-            case UnsignedInteger.OfByte number -> number.value() == type;
+            case Byte number -> number == type.code();
+            case UnsignedInteger.OfByte number -> number.value() == type.code();
             case null, default -> false;
         };
     }

@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10.message;
 
+import java.util.Arrays;
+
 /** The format codes of the AMQP type system (part 1 §1.6), as unsigned bytes. */
 final class Amqp10TypeCode {
 
@@ -54,7 +56,7 @@ final class Amqp10TypeCode {
     private static final byte[] WIDTHS = new byte[256];
 
     static {
-        java.util.Arrays.fill(WIDTHS, (byte) UNKNOWN);
+        Arrays.fill(WIDTHS, (byte) UNKNOWN);
         widths(0, NULL, TRUE, FALSE, UINT_0, ULONG_0, LIST_0);
         widths(1, UBYTE, BYTE, SMALL_UINT, SMALL_ULONG, SMALL_INT, SMALL_LONG, BOOLEAN);
         widths(2, USHORT, SHORT);
@@ -84,6 +86,10 @@ final class Amqp10TypeCode {
 
     static boolean isSymbol(int code) {
         return code == SYMBOL_8 || code == SYMBOL_32;
+    }
+
+    static boolean isText(int code) {
+        return isString(code) || isSymbol(code);
     }
 
     static boolean isBinary(int code) {

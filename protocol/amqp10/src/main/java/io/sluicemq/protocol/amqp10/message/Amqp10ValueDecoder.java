@@ -7,7 +7,6 @@ import io.sluicemq.api.value.Described;
 import io.sluicemq.api.value.Symbol;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.api.value.UnsignedLong;
-import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -66,8 +65,8 @@ final class Amqp10ValueDecoder {
                 new UUID(EncodedValueReader.longAt(bytes, at), EncodedValueReader.longAt(bytes, at + Long.BYTES));
             case Amqp10TypeCode.BINARY_8, Amqp10TypeCode.BINARY_32 ->
                 new Binary(Arrays.copyOfRange(bytes, at + sizeWidth(code), EncodedValueReader.end(bytes, at, code)));
-            case Amqp10TypeCode.STRING_8, Amqp10TypeCode.STRING_32 -> text(bytes, at, code);
-            case Amqp10TypeCode.SYMBOL_8, Amqp10TypeCode.SYMBOL_32 -> new Symbol(text(bytes, at, code));
+            case Amqp10TypeCode.STRING_8, Amqp10TypeCode.STRING_32 -> EncodedValueReader.text(bytes, at, code);
+            case Amqp10TypeCode.SYMBOL_8, Amqp10TypeCode.SYMBOL_32 -> new Symbol(EncodedValueReader.text(bytes, at, code));
             case Amqp10TypeCode.LIST_0 -> List.of();
             case Amqp10TypeCode.LIST_8, Amqp10TypeCode.LIST_32 -> list(bytes, at, sizeWidth(code));
             case Amqp10TypeCode.MAP_8, Amqp10TypeCode.MAP_32 -> map(bytes, at, sizeWidth(code));
@@ -78,11 +77,6 @@ final class Amqp10ValueDecoder {
 
     private static int sizeWidth(int code) {
         return -Amqp10TypeCode.width(code);
-    }
-
-    private static String text(byte[] bytes, int at, int code) {
-        int from = at + sizeWidth(code);
-        return new String(bytes, from, EncodedValueReader.end(bytes, at, code) - from, StandardCharsets.UTF_8);
     }
 
     private static int number(byte[] bytes, int at, int width) {
@@ -140,8 +134,7 @@ final class Amqp10ValueDecoder {
         int key = EncodedValueReader.firstItem(bytes, at);
         for (int left = EncodedValueReader.items(bytes, at); left > 0; left -= 2) {
             int value = EncodedValueReader.end(bytes, key);
-            int code = EncodedValueReader.code(bytes, key);
-            if (Amqp10TypeCode.isString(code) || Amqp10TypeCode.isSymbol(code)) {
+            if (Amqp10TypeCode.isText(EncodedValueReader.code(bytes, key))) {
                 named.put(EncodedValueReader.text(bytes, key), decode(bytes, value));
             }
             key = EncodedValueReader.end(bytes, value);

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10.message;
 
 import io.sluicemq.api.DeadLetterEvent;
-import java.nio.charset.StandardCharsets;
+import io.sluicemq.api.value.Array;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -98,8 +98,7 @@ final class DeadLetterAnnotations {
         out.symbol("count").ulong(death.count());
         out.symbol("first-time").timestamp(death.firstTimeMillis());
         out.symbol("exchange").string(death.exchange());
-        out.symbol("routing-keys");
-        writeTexts(out, death.routingKeys());
+        out.symbol("routing-keys").value(new Array(death.routingKeys()));
         String description = death.description();
         if (description != null) {
             out.symbol("description").string(description);
@@ -111,16 +110,6 @@ final class DeadLetterAnnotations {
             items += 2;
         }
         out.close(map, items);
-    }
-
-    private static void writeTexts(Amqp10ValueWriter out, List<String> texts) {
-        int array = out.open(Amqp10TypeCode.ARRAY_32);
-        out.octet(Amqp10TypeCode.STRING_32);
-        for (String text : texts) {
-            byte[] octets = text.getBytes(StandardCharsets.UTF_8);
-            out.fourOctets(octets.length).copy(octets, 0, octets.length);
-        }
-        out.close(array, texts.size());
     }
 
     private static long milliseconds(String expiration) {
@@ -192,7 +181,7 @@ final class DeadLetterAnnotations {
                 if (EncodedValueReader.isText(bytes, at, QUEUE)) {
                     queue = EncodedValueReader.text(bytes, value);
                 } else if (EncodedValueReader.isText(bytes, at, REASON)) {
-                    reason = reason(EncodedValueReader.text(bytes, value));
+                    reason = DeadLetterEvent.Reason.fromLabel(EncodedValueReader.text(bytes, value));
                 } else if (EncodedValueReader.isText(bytes, at, EXCHANGE)) {
                     exchange = EncodedValueReader.text(bytes, value);
                 }
@@ -217,16 +206,6 @@ final class DeadLetterAnnotations {
     }
 
     private static boolean isText(byte[] bytes, int at) {
-        int code = EncodedValueReader.code(bytes, at);
-        return Amqp10TypeCode.isString(code) || Amqp10TypeCode.isSymbol(code);
-    }
-
-    private static DeadLetterEvent.Reason reason(String word) {
-        for (DeadLetterEvent.Reason reason : DeadLetterEvent.Reason.values()) {
-            if (reason.label().equals(word)) {
-                return reason;
-            }
-        }
-        return null;
+        return Amqp10TypeCode.isText(EncodedValueReader.code(bytes, at));
     }
 }

@@ -73,8 +73,7 @@ final class EncodedValueReader {
 
     /** Decodes a string or symbol. Invalid UTF-8 becomes U+FFFD. */
     static String text(byte[] bytes, int at) {
-        int from = content(bytes, at);
-        return new String(bytes, from, end(bytes, at) - from, StandardCharsets.UTF_8);
+        return text(bytes, at + 1, code(bytes, at));
     }
 
     /** Decodes a string or symbol whose data, excluding the constructor, starts at {@code at}. */
@@ -188,7 +187,7 @@ final class EncodedValueReader {
         for (int left = items(bytes, map); left > 0; left -= 2) {
             int code = code(bytes, at);
             int value = end(bytes, at);
-            if ((Amqp10TypeCode.isString(code) || Amqp10TypeCode.isSymbol(code)) && isText(bytes, at, key)) {
+            if (Amqp10TypeCode.isText(code) && isText(bytes, at, key)) {
                 return value;
             }
             at = end(bytes, value);

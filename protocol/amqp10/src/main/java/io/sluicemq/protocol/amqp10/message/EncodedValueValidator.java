@@ -140,7 +140,8 @@ final class EncodedValueValidator {
         }
     }
 
-    private static void checkEnd(int at, int end) throws MalformedMessageException {
+    /** Checks that the items end exactly at the declared end of their list, map or array. */
+    static void checkEnd(int at, int end) throws MalformedMessageException {
         if (at != end) {
             throw new MalformedMessageException("declared size of a list, map or array does not match its items");
         }
@@ -211,11 +212,6 @@ final class EncodedValueValidator {
             throw new MalformedMessageException("a map has a key without a value");
         }
         return end;
-    }
-
-    /** Checks that the items end exactly at the declared end of their list or map. */
-    void checkFilled(int at, int end) throws MalformedMessageException {
-        checkEnd(at, end);
     }
 
     /** Checks that a data section's value at {@code at} is binary; returns its end. */

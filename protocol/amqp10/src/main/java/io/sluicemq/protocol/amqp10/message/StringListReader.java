@@ -12,23 +12,19 @@ final class StringListReader {
     static boolean isStringList(byte[] bytes, int at) {
         int code = EncodedValueReader.code(bytes, at);
         if (Amqp10TypeCode.isArray(code)) {
-            return isText(EncodedValueReader.code(bytes, EncodedValueReader.firstItem(bytes, at)));
+            return Amqp10TypeCode.isText(EncodedValueReader.code(bytes, EncodedValueReader.firstItem(bytes, at)));
         }
         if (!Amqp10TypeCode.isList(code)) {
             return false;
         }
         int item = EncodedValueReader.firstItem(bytes, at);
         for (int left = EncodedValueReader.items(bytes, at); left > 0; left--) {
-            if (!isText(EncodedValueReader.code(bytes, item))) {
+            if (!Amqp10TypeCode.isText(EncodedValueReader.code(bytes, item))) {
                 return false;
             }
             item = EncodedValueReader.end(bytes, item);
         }
         return true;
-    }
-
-    private static boolean isText(int code) {
-        return Amqp10TypeCode.isString(code) || Amqp10TypeCode.isSymbol(code);
     }
 
     /** Returns a random-access list. The value must satisfy {@link #isStringList}. */

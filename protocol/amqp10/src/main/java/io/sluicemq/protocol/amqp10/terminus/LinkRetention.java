@@ -15,7 +15,7 @@ public final class LinkRetention {
     /** Unlimited retention. */
     public static final long FOREVER = -1;
 
-    /** 100 years. */
+    /** 100 years, which is within the range of the timers. */
     private static final long MAX_TIMEOUT_SECONDS = 3_155_760_000L;
 
     private LinkRetention() {}
@@ -41,9 +41,10 @@ public final class LinkRetention {
     }
 
     private static long seconds(TerminusExpiryPolicy expiry, UnsignedInteger timeout) {
-        if (expiry == TerminusExpiryPolicy.NEVER) {
-            return FOREVER;
-        }
+        return expiry == TerminusExpiryPolicy.NEVER ? FOREVER : seconds(timeout);
+    }
+
+    static long seconds(UnsignedInteger timeout) {
         return timeout == null ? 0 : Math.min(timeout.longValue(), MAX_TIMEOUT_SECONDS);
     }
 

@@ -41,9 +41,6 @@ final class TopicSubscriptionResolver {
 
     private static final String EXPIRES = "x-expires";
 
-    /** 100 years, which is within the range of the queue expiry timer. */
-    private static final long MAX_TIMEOUT_SECONDS = 3_155_760_000L;
-
     private final TopologyOperations client;
     private final String container;
     private final AddressOperations addresses;
@@ -131,10 +128,10 @@ final class TopicSubscriptionResolver {
                     callback);
         } else
             if (request.requested.getExpiryPolicy() == TerminusExpiryPolicy.NEVER
-                    || timeoutSeconds(request.requested) > 0) {
+                    || LinkRetention.seconds(request.requested.getTimeout()) > 0) {
                         Map<String, Object> arguments = request.info.arguments();
                         if (request.requested.getExpiryPolicy() != TerminusExpiryPolicy.NEVER) {
-                            arguments.put(EXPIRES, timeoutSeconds(request.requested) * 1_000);
+                            arguments.put(EXPIRES, LinkRetention.seconds(request.requested.getTimeout()) * 1_000);
                         }
                         String name = SubscriptionQueueName.resumable(container, request.linkName);
                         openNamed(request, new QueueSpec(name, false, false, false, arguments), QueueLifetime.NAMED,
@@ -142,11 +139,6 @@ final class TopicSubscriptionResolver {
                     } else {
                         openPrivate(request, callback);
                     }
-    }
-
-    private static long timeoutSeconds(Source requested) {
-        UnsignedInteger timeout = requested.getTimeout();
-        return timeout == null ? 0 : Math.min(timeout.longValue(), MAX_TIMEOUT_SECONDS);
     }
 
     // ---- private subscriptions

@@ -8,7 +8,6 @@ import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.ConsumerHandle;
 import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
@@ -376,16 +375,6 @@ final class TerminusTestClient {
         public long sentBytes() {
             return 0;
         }
-
-        @Override
-        public void onCreditNeeded() {
-            throw new AssertionError("credit must be a delivery limit");
-        }
-
-        @Override
-        public void onCreditReturned(int messages) {
-            throw new AssertionError("credit must be a delivery limit");
-        }
     }
 
     private static final class Plain implements MessageFormat {
@@ -398,16 +387,6 @@ final class TerminusTestClient {
         @Override
         public Map<String, Object> headers(Message message) {
             return Map.of();
-        }
-
-        @Override
-        public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
-            return List.of();
-        }
-
-        @Override
-        public String originalExpiration(Message message) {
-            return null;
         }
     }
 }

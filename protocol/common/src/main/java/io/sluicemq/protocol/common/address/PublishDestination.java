@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.common.address;
 
-import java.nio.charset.StandardCharsets;
+import io.sluicemq.api.value.FieldValueConverter;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,7 +41,6 @@ public record PublishDestination(String exchange, @Nullable String routingKey, U
 
     /** Whether a text is short enough for a routing key, or for the name of a queue or an exchange. */
     public static boolean fits(String text) {
-        return text.length() * 3L <= MAX_KEY_BYTES
-                || text.getBytes(StandardCharsets.UTF_8).length <= MAX_KEY_BYTES;
+        return FieldValueConverter.fitsShortString(text);
     }
 }

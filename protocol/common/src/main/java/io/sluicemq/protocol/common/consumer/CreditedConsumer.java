@@ -387,14 +387,4 @@ public abstract class CreditedConsumer implements ConsumerTarget {
     public final long sentBytes() {
         return connection.sentBodyBytes();
     }
-
-    @Override
-    public final void onCreditNeeded() {
-        throw new IllegalStateException("the consumer does not use shared credit");
-    }
-
-    @Override
-    public final void onCreditReturned(int messages) {
-        throw new IllegalStateException("the consumer does not use shared credit");
-    }
 }

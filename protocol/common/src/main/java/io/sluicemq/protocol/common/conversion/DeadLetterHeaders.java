@@ -50,7 +50,7 @@ public final class DeadLetterHeaders {
     }
 
     private static @Nullable DeadLetterEvent of(Map<?, ?> table) {
-        DeadLetterEvent.Reason reason = reason(table.get("reason"));
+        DeadLetterEvent.Reason reason = DeadLetterEvent.Reason.fromLabel(table.get("reason"));
         if (reason == null
                 || !(table.get("queue") instanceof String queue)
                 || !(table.get("exchange") instanceof String exchange)
@@ -65,15 +65,6 @@ public final class DeadLetterHeaders {
         String expiration = table.get("original-expiration") instanceof String text ? text : null;
         return new DeadLetterEvent(queue, reason, count, TimeUnit.SECONDS.toMillis(time.epochSeconds()), exchange, keys,
                 expiration, true);
-    }
-
-    private static DeadLetterEvent.@Nullable Reason reason(@Nullable Object name) {
-        for (DeadLetterEvent.Reason reason : DeadLetterEvent.Reason.values()) {
-            if (reason.label().equals(name)) {
-                return reason;
-            }
-        }
-        return null;
     }
 
     /** Emits the headers for a history, newest first; none if it is empty. */

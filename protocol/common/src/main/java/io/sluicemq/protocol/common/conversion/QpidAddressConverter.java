@@ -92,7 +92,8 @@ public final class QpidAddressConverter {
         return to < 0 ? "" : address.substring(from + KEY.length(), to);
     }
 
-    private static String encoded(String segment) {
+    /** Percent-encodes one part of a RabbitMQ 4 address. */
+    public static String encoded(String segment) {
         return URLEncoder.encode(segment, StandardCharsets.UTF_8).replace("+", "%20");
     }
 

@@ -74,7 +74,7 @@ public final class QpidJmsBodyCodec {
     private static @Nullable Object value(ByteBuffer in) {
         int type = in.get();
         return switch (type) {
-            case BOOLEAN -> strictBoolean(in.get());
+            case BOOLEAN -> QpidMapListCodec.strictBoolean(in.get());
             case BYTE -> in.get();
             case BYTES -> bytes(in);
             case SHORT -> in.getShort();
@@ -170,13 +170,5 @@ public final class QpidJmsBodyCodec {
             }
         }
         return true;
-    }
-
-    /** Rejects values other than 0 and 1, which would not survive a round trip. */
-    private static boolean strictBoolean(byte octet) {
-        if (octet != 0 && octet != 1) {
-            throw new IllegalArgumentException("invalid boolean value " + octet);
-        }
-        return octet == 1;
     }
 }

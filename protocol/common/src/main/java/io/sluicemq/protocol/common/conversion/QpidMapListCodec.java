@@ -300,7 +300,7 @@ public final class QpidMapListCodec {
     }
 
     /** Rejects values other than 0 and 1, which would not survive a round trip. */
-    private static boolean strictBoolean(byte octet) {
+    static boolean strictBoolean(byte octet) {
         if (octet != 0 && octet != 1) {
             throw new IllegalArgumentException("invalid boolean value " + octet);
         }

@@ -17,7 +17,6 @@ import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.BiConsumer;
@@ -31,8 +30,6 @@ final class CoreConverter {
 
     private static final String CORRELATION_ID = "JMSCorrelationID";
     private static final String NATIVE_MESSAGE_ID = "NATIVE_MESSAGE_ID";
-    private static final String REPLY_TO_TYPE = "x-opt-jms-reply-to";
-    private static final int DEFAULT_PRIORITY = 4;
 
     /** More than a Core header can hold, and less than {@link PacketReader} decodes. */
     private static final int MAX_PROPERTIES = 60_000;
@@ -76,7 +73,7 @@ final class CoreConverter {
         if (headers.remove(CoreHeader.REPLY_TO) instanceof String address) {
             JmsDestination to = qualifiedReplyTo(header, address);
             properties.put(Property.REPLY_TO, to.name());
-            annotations.put(REPLY_TO_TYPE, CoreDialect.kindOf(to));
+            annotations.put(PortableMessage.JMS_REPLY_TO, CoreDialect.kindOf(to));
         }
         CoreBodyConverter.Decoded content = CoreBodyConverter.decode(header, message.body());
         annotations.put(PortableMessage.JMS_TYPE, content.type().code());
@@ -150,7 +147,7 @@ final class CoreConverter {
             properties.put("_AMQ_VALIDATED_USER", new String(user.bytes(), UTF_8));
         }
         if (portable.text(Property.REPLY_TO) instanceof String address) {
-            int kind = portable.annotations().get(REPLY_TO_TYPE) instanceof Byte code ? code : 0;
+            int kind = portable.annotations().get(PortableMessage.JMS_REPLY_TO) instanceof Byte code ? code : 0;
             properties.put(CoreHeader.REPLY_TO, CoreDialect.ARTEMIS.prefixed(CoreDialect.destination(address, kind)));
         }
         properties.put(CoreHeader.ROUTING_TYPE, routingTypeOf(message));
@@ -162,7 +159,7 @@ final class CoreConverter {
                 message.durable(),
                 portable.get(Property.EXPIRY_TIME) instanceof Instant time ? time.toEpochMilli() : 0,
                 portable.get(Property.CREATION_TIME) instanceof Instant time ? time.toEpochMilli() : 0,
-                Objects.requireNonNullElse(portable.priority(), DEFAULT_PRIORITY),
+                portable.jmsPriority(),
                 properties);
         return new ForeignMessageCache.Converted<>(header.bytes(), CoreBodyConverter.encode(type, portable.body()));
     }

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.core.message;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import io.sluicemq.api.PortableMessage;
 import io.sluicemq.protocol.core.codec.MalformedPacketException;
 import io.sluicemq.protocol.core.codec.PacketReader;
 import io.sluicemq.protocol.core.codec.PacketWriter;
@@ -32,7 +33,6 @@ public final class CoreHeader {
     public static final byte ANYCAST = 1;
 
     private static final int MAX_BYTES = 256 * 1024;
-    private static final int MAX_PRIORITY = 9;
     private static final int UUID_BYTES = 16;
 
     // Offsets from the type.
@@ -74,7 +74,7 @@ public final class CoreHeader {
         if (id != null) {
             out.int64(id.getMostSignificantBits()).int64(id.getLeastSignificantBits());
         }
-        out.int8(type).bool(durable).int64(expiration).int64(timestamp).int8(Math.min(priority, MAX_PRIORITY));
+        out.int8(type).bool(durable).int64(expiration).int64(timestamp).int8(priority);
         return new CoreHeader(out.properties(properties).toBytes());
     }
 
@@ -118,7 +118,7 @@ public final class CoreHeader {
     }
 
     int priority() {
-        return Math.clamp(bytes[typeIndex + PRIORITY], 0, MAX_PRIORITY);
+        return Math.clamp(bytes[typeIndex + PRIORITY], 0, PortableMessage.MAX_JMS_PRIORITY);
     }
 
     /** A client fails on a priority outside 0 to 9. */

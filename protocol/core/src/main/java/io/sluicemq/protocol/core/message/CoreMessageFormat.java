@@ -1,6 +1,5 @@
 package io.sluicemq.protocol.core.message;
 
-import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFormat;
 import io.sluicemq.api.PortableMessage;
@@ -8,7 +7,6 @@ import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.protocol.core.codec.MalformedPacketException;
 import io.sluicemq.protocol.core.codec.PacketReader;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -39,16 +37,6 @@ public final class CoreMessageFormat implements MessageFormat {
                 .properties()
                 .forEach((name, value) -> headers.put(name, FieldValueConverter.toField(value, 1)));
         return headers;
-    }
-
-    @Override
-    public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
-        return List.of();
-    }
-
-    @Override
-    public @Nullable String originalExpiration(Message message) {
-        return message.ttlMillis() == Message.NO_TTL ? null : Long.toString(message.ttlMillis());
     }
 
     @Override

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.openwire.codec;
 
 import io.sluicemq.api.Message;
+import io.sluicemq.api.PortableMessage;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
@@ -207,7 +208,7 @@ public final class OpenWireHeader {
     }
 
     public int priority() {
-        return Math.clamp(bytes[replyToAt() - 1], 0, 9);
+        return Math.clamp(bytes[replyToAt() - 1], 0, PortableMessage.MAX_JMS_PRIORITY);
     }
 
     private int replyToAt() {

@@ -27,7 +27,6 @@ import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Converts between OpenWire messages and the protocol-neutral form, as docs/openwire.md describes. Never fails. */
@@ -41,11 +40,8 @@ public final class OpenWireConverter {
             JmsMessageType.STREAM,
             JmsMessageType.TEXT);
 
-    private static final String REPLY_TO_TYPE = "x-opt-jms-reply-to";
     private static final String FOREIGN_CONNECTION = "ID:sluicemq";
     private static final OpenWireCommand.SessionMemberId FOREIGN_PRODUCER = new OpenWireCommand.SessionMemberId(0, 0);
-    private static final int DEFAULT_PRIORITY = 4;
-    private static final int MAX_PRIORITY = 9;
 
     /** The message properties that carry standard properties without an OpenWire field. */
     private static final Map<Property, String> HEADERS = Map.of(
@@ -105,7 +101,7 @@ public final class OpenWireConverter {
         annotations.put(PortableMessage.JMS_TYPE, type.code());
         if (header.replyTo() instanceof JmsDestination replyTo) {
             properties.put(Property.REPLY_TO, replyTo.name());
-            annotations.put(REPLY_TO_TYPE, (byte) ((replyTo.temporary() ? 2 : 0) + (replyTo.topic() ? 1 : 0)));
+            annotations.put(PortableMessage.JMS_REPLY_TO, (byte) ((replyTo.temporary() ? 2 : 0) + (replyTo.topic() ? 1 : 0)));
         }
         return new PortableMessage(header.priority(), properties, annotations, headers, message.deaths(), body);
     }
@@ -146,7 +142,7 @@ public final class OpenWireConverter {
         out.int32(source.get(Property.GROUP_SEQUENCE) instanceof UnsignedInteger number ? (int) number.value() : 0);
         out.string(text(source.get(Property.CORRELATION_ID))).bool(message.durable());
         out.int64(millis(source.get(Property.EXPIRY_TIME)));
-        out.int8(Math.min(Objects.requireNonNullElse(source.priority(), DEFAULT_PRIORITY), MAX_PRIORITY));
+        out.int8(source.jmsPriority());
         out.destination(replyTo(source)).int64(millis(source.get(Property.CREATION_TIME)));
         out.string(source.text(Property.SUBJECT)).bool(body.length() > 0);
         out.binary(PrimitiveCodec.encodeMap(headers(source, type))).zeros(1 + OpenWireFrames.EMPTY_TRAILER_BYTES);
@@ -171,7 +167,7 @@ public final class OpenWireConverter {
         if (address == null) {
             return null;
         }
-        boolean declaredTopic = source.annotations().get(REPLY_TO_TYPE) instanceof Byte type && type == 1;
+        boolean declaredTopic = source.annotations().get(PortableMessage.JMS_REPLY_TO) instanceof Byte type && type == 1;
         QpidAddressConverter.Route route = QpidAddressConverter.toRoute(address, declaredTopic);
         boolean topic = !route.exchange().isEmpty();
         String name =

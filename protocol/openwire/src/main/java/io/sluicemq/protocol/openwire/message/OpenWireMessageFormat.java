@@ -1,13 +1,11 @@
 package io.sluicemq.protocol.openwire.message;
 
-import io.sluicemq.api.DeadLetterEvent;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFormat;
 import io.sluicemq.api.PortableMessage;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
 import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
-import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -39,16 +37,6 @@ public final class OpenWireMessageFormat implements MessageFormat {
             header.setValue(FieldValueConverter.toField(header.getValue(), 1));
         }
         return headers;
-    }
-
-    @Override
-    public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
-        return List.of();
-    }
-
-    @Override
-    public @Nullable String originalExpiration(Message message) {
-        return message.ttlMillis() == Message.NO_TTL ? null : Long.toString(message.ttlMillis());
     }
 
     @Override
