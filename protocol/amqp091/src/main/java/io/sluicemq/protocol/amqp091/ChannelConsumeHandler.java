@@ -358,7 +358,7 @@ final class ChannelConsumeHandler {
         @Override
         public boolean load(Delivery delivery) {
             return !(delivery instanceof ResentDelivery resent)
-                    || resent.reloaded().load(resent, connection.session(), this::onLoaded);
+                    || resent.load( connection.session(), this::onLoaded);
         }
 
         private void onLoaded() {
@@ -384,7 +384,7 @@ final class ChannelConsumeHandler {
     }
 
     private void write(ChannelConsumer consumer, Delivery delivery) {
-        if (delivery instanceof ResentDelivery resent && !resent.reloaded().isPresent()) {
+        if (delivery instanceof ResentDelivery resent && !resent.hasMessage()) {
             connection.settleLater(delivery, Outcome.RELEASED);
             return;
         }
@@ -614,7 +614,7 @@ final class ChannelConsumeHandler {
             settle(delivery, consumer, Outcome.REQUEUED);
         } else {
             limiter.onSettled();
-            limiter.offerAgain(consumer, ResentDelivery.of(delivery));
+            limiter.offerAgain(consumer, new ResentDelivery(delivery));
         }
     }
 

@@ -800,7 +800,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
 
     private SuspendedLinkState.Outgoing suspend(OutgoingDelivery sent) {
         return sent.delivery() instanceof CrossConnectionDelivery moved
-                ? new SuspendedLinkState.Outgoing(sent.tag(), moved.delivery(), moved.loop(), orderlyEnd)
+                ? new SuspendedLinkState.Outgoing(sent.tag(), moved.original(), moved.loop(), orderlyEnd)
                 : new SuspendedLinkState.Outgoing(sent.tag(), sent.delivery(), connection().loop(), orderlyEnd);
     }
 

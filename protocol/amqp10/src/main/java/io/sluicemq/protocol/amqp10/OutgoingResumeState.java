@@ -186,13 +186,12 @@ final class OutgoingResumeState {
 
     /** Returns false while the next delivery's message is read from the journal; {@code resume} runs afterwards. */
     boolean loadNext(Runnable resume) {
-        CrossConnectionDelivery delivery = due.peek().delivery;
-        return delivery.reloaded().load(delivery, link.connection().client(), resume);
+        return due.peek().delivery.load( link.connection().client(), resume);
     }
 
     /** Requeues the next delivery if {@link #loadNext} could not read its message; returns whether it did. */
     boolean skipUnreadable() {
-        if (due.peek().delivery.reloaded().isPresent()) {
+        if (due.peek().delivery.hasMessage()) {
             return false;
         }
         total--;

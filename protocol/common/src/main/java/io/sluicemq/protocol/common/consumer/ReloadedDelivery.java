@@ -1,0 +1,141 @@
+package io.sluicemq.protocol.common.consumer;
+
+import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Delivery;
+import io.sluicemq.api.Message;
+import io.sluicemq.api.OutputHold;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An unsettled delivery that is sent once more, and therefore has to {@link #load} its message. A subclass calls
+ * {@link #releaseMessage} when it settles the delivery.
+ */
+@LoopOwned
+public abstract class ReloadedDelivery implements Delivery {
+
+    private final Delivery original;
+    private @Nullable Message message;
+    private @Nullable Runnable onLoaded;
+    private OutputHold hold = OutputHold.NONE;
+    private boolean requested;
+    private boolean completed;
+
+    protected ReloadedDelivery(Delivery original) {
+        this.original = original;
+    }
+
+    public final Delivery original() {
+        return original;
+    }
+
+    /**
+     * Requests the message on the first call. Returns whether the request has completed; if not, {@code resume} runs
+     * when it does, unless {@link #releaseMessage} is called first.
+     */
+    public final boolean load(BrokerSession session, Runnable resume) {
+        if (!requested) {
+            requested = true;
+            original.reloadMessage(session.loop(), result -> complete(result, session));
+            onLoaded = completed ? null : resume;
+        }
+        return completed;
+    }
+
+    private void complete(@Nullable Message result, BrokerSession session) {
+        if (completed) {
+            return;
+        }
+        completed = true;
+        message = result;
+        if (result != null) {
+            hold = session.holdOutput(result.body());
+        }
+        if (onLoaded != null) {
+            onLoaded.run();
+        }
+    }
+
+    /** After loading, false means that the message could not be read and the delivery must be requeued instead. */
+    public final boolean hasMessage() {
+        return message != null;
+    }
+
+    @Override
+    public final Message message() {
+        return Objects.requireNonNull(message, "the delivery's message is not loaded");
+    }
+
+    /** Drops the message or abandons the request. May be called repeatedly. */
+    @Override
+    public final void releaseMessage() {
+        OutputHold released = hold;
+        hold = OutputHold.NONE;
+        message = null;
+        completed = true;
+        released.release();
+    }
+
+    @Override
+    public final void reloadMessage(Loop caller, Consumer<@Nullable Message> callback) {
+        original.reloadMessage(caller, callback);
+    }
+
+    @Override
+    public String queue() {
+        return original.queue();
+    }
+
+    @Override
+    public boolean redelivered() {
+        return original.redelivered();
+    }
+
+    @Override
+    public boolean acquiredBefore() {
+        return original.acquiredBefore();
+    }
+
+    @Override
+    public int deliveryCount() {
+        return original.deliveryCount();
+    }
+
+    @Override
+    public long expiresAtMillis() {
+        return original.expiresAtMillis();
+    }
+
+    @Override
+    public boolean hasRedeliveryPolicy() {
+        return original.hasRedeliveryPolicy();
+    }
+
+    @Override
+    public boolean reportsDeliveryCount() {
+        return original.reportsDeliveryCount();
+    }
+
+    @Override
+    public boolean settled() {
+        return original.settled();
+    }
+
+    @Override
+    public long remaining() {
+        return original.remaining();
+    }
+
+    @Override
+    public int windowBytes() {
+        return original.windowBytes();
+    }
+
+    @Override
+    public Delivery origin() {
+        return original.origin();
+    }
+}
