@@ -56,7 +56,7 @@ final class Amqp10Connection extends ProtocolConnection {
     private final DetachedTermini detachedTermini = new DetachedTermini(this);
     private final LargeTransferTracker largeMessages = new LargeTransferTracker(this);
     private final LinkNameIndex linkNames = new LinkNameIndex();
-    private final Amqp10MessageParser reader = new Amqp10MessageParser();
+    private final Amqp10MessageParser parser = new Amqp10MessageParser();
 
     private PeerLinkInitiator initiator;
     private String container;
@@ -90,10 +90,6 @@ final class Amqp10Connection extends ProtocolConnection {
 
     // ---- state shared with sessions and links
 
-    BrokerSession client() {
-        return session();
-    }
-
     Amqp10Options options() {
         return options;
     }
@@ -115,8 +111,8 @@ final class Amqp10Connection extends ProtocolConnection {
     }
 
     /** Returns the parser that is reused for every incoming message. */
-    Amqp10MessageParser reader() {
-        return reader;
+    Amqp10MessageParser parser() {
+        return parser;
     }
 
     UserPrincipal user() {
@@ -371,7 +367,7 @@ final class Amqp10Connection extends ProtocolConnection {
     // ---- memory accounting
 
     boolean tryReserveLinkBytes(int bytes) {
-        if (linkBytes + bytes > MAX_LINK_BYTES || client().connectionMemory().reserve(bytes) != null) {
+        if (linkBytes + bytes > MAX_LINK_BYTES || session().connectionMemory().reserve(bytes) != null) {
             return false;
         }
         linkBytes += bytes;
@@ -389,7 +385,7 @@ final class Amqp10Connection extends ProtocolConnection {
 
     /** Accounts for state that outlives a link, without checking the limit. */
     void addLinkBytes(int bytes) {
-        client().connectionMemory().adjust(bytes);
+        session().connectionMemory().adjust(bytes);
         linkBytes += bytes;
     }
 
@@ -400,13 +396,13 @@ final class Amqp10Connection extends ProtocolConnection {
     /** Adjusts the memory used by incomplete messages; the delta may be negative. */
     void addPartialBytes(long deltaBytes) {
         partialBytes += deltaBytes;
-        client().addBufferedBytes(deltaBytes);
+        session().addBufferedBytes(deltaBytes);
     }
 
     /** Adjusts the memory used by other state, such as messages awaiting address lookup and uncommitted outcomes. */
     void addMemoryBytes(long deltaBytes) {
         if (hasSession()) {
-            client().addBufferedBytes(deltaBytes);
+            session().addBufferedBytes(deltaBytes);
         }
     }
 
@@ -433,7 +429,7 @@ final class Amqp10Connection extends ProtocolConnection {
 
     /** Returns the broker-wide identity of a link. */
     LinkNameClaim.Key key(Amqp10Link link) {
-        return new LinkNameClaim.Key(client().virtualHost(), user().name(), container, link.name(), link.fromPeer());
+        return new LinkNameClaim.Key(session().virtualHost(), user().name(), container, link.name(), link.fromPeer());
     }
 
     DetachedTermini detachedTermini() {

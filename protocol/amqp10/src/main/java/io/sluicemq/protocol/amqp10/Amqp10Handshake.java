@@ -231,7 +231,7 @@ final class Amqp10Handshake implements ConnectionHandshake {
         @Override
         public void onRefused(BrokerError error) {
             if (headerSent) {
-                refuse(Amqp10Error.of(error));
+                refuse(Amqp10Error.of(error).toCondition());
             } else {
                 connection.performatives().writeSasl(connection.out(), new SaslOutcome().setCode(SaslCode.AUTH));
                 connection.close();
@@ -376,20 +376,15 @@ final class Amqp10Handshake implements ConnectionHandshake {
                     "container-id '" + inUse.identity() + "' is in use in vhost '" + inUse.virtualHost() + "'",
                     Map.of(INVALID_FIELD_INFO, CONTAINER_ID));
         } else {
-            Amqp10Error mapped = Amqp10Error.of(error);
-            condition = new ErrorCondition(mapped.condition(), mapped.description());
+            condition = Amqp10Error.of(error).toCondition();
         }
         refuse(condition);
-    }
-
-    private void refuse(Amqp10Error error) {
-        refuse(new ErrorCondition(error.condition(), error.description()));
     }
 
     @Override
     public void refuse(ErrorCondition error) {
         boolean streamLost = error.getCondition() == ConnectionError.FRAMING_ERROR;
-        if (!inSasl() && !(step == Step.HEADER) && (headerSent || !streamLost)) {
+        if (!inSasl() && step != Step.HEADER && (headerSent || !streamLost)) {
             if (!headerSent) {
                 sendHeader();
             }

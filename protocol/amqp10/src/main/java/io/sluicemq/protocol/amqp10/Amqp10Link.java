@@ -4,7 +4,6 @@ import io.sluicemq.api.ConnectionDetails;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
-import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
 import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import org.apache.qpid.protonj2.types.Symbol;
@@ -389,21 +388,13 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, ControlMess
 
     /** Returns a callback that runs {@code done} after terminus cleanup and saves any error for the detach frame. */
     final TerminusCallback<Void> cleanupCallback(Runnable done) {
-        return new TerminusCallback<>() {
-            @Override
-            public void onSuccess(Void result) {
-                done.run();
-            }
-
-            @Override
-            public void onFailure(Amqp10Error error) {
+        return TerminusCallback.of(_ -> done.run(), error -> {
                 connection().log().log(LogEvent.LINK_CLEANUP_FAILED,
                         "Failed to delete the subscription or temporary destination of link '{}': {}", name,
                         error.description());
-                cleanupError = new ErrorCondition(error.condition(), error.description());
+                cleanupError = error.toCondition();
                 done.run();
-            }
-        };
+            });
     }
 
     final void onReleased() {

@@ -1,6 +1,5 @@
 package io.sluicemq.protocol.amqp10;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.ConsumerTarget;
@@ -138,7 +137,7 @@ final class Amqp10TransactionRegistry {
 
         private final long number;
         private final TransactionCoordinatorLink coordinator;
-        private final BrokerSession.Transaction work = connection.client().beginTransaction(this::onTimeout);
+        private final BrokerSession.Transaction work = connection.session().beginTransaction(this::onTimeout);
         /** Uncommitted outcomes, grouped by link so that one link's deliveries can be revoked. */
         private final Map<ConsumerLink, List<Retired>> retired = new LinkedHashMap<>();
         private final TransactionalState accepted;
@@ -309,9 +308,7 @@ final class Amqp10TransactionRegistry {
             if (!deliveries.isEmpty()) {
                 work.settle(deliveries, run);
             }
-            work.commit(new Callback<>() {
-                @Override
-                public void onSuccess(Void result) {
+            work.commit(Callback.of(_ -> {
                     committing--;
                     for (Retired each : inOrder()) {
                         if (!each.settled) {
@@ -320,15 +317,11 @@ final class Amqp10TransactionRegistry {
                     }
                     clearRetired();
                     callback.onSuccess(null);
-                }
-
-                @Override
-                public void onFailure(BrokerError error) {
+                }, error -> {
                     committing--;
                     undoRetirements();
                     callback.onFailure(Amqp10Error.of(error));
-                }
-            });
+                }));
         }
     }
 }

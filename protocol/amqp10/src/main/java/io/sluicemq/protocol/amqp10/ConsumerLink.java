@@ -180,9 +180,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
 
     private void findSource() {
         Source requested = remoteAttach.getSource();
-        TerminusCallback<ResolvedSource> callback = new TerminusCallback<>() {
-            @Override
-            public void onSuccess(ResolvedSource found) {
+        TerminusCallback<ResolvedSource> callback = TerminusCallback.of(found -> {
                 node = found;
                 expiryPolicy = found.response().getExpiryPolicy();
                 if (pending()) {
@@ -191,14 +189,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
                     resolving = false;
                     cancel();
                 }
-            }
-
-            @Override
-            public void onFailure(Amqp10Error error) {
-                resolving = false;
-                refuseOrEnd(error);
-            }
-        };
+            }, this::refuseOrEnd);
         if (requested == null) {
             connection().termini().lookup(name(), callback);
         } else {
@@ -207,6 +198,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
     }
 
     private void refuseOrEnd(Amqp10Error error) {
+        resolving = false;
         if (pending()) {
             refuse(error.condition(), error.description());
         } else {
@@ -220,9 +212,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
             attach();
             return;
         }
-        connection().client().subscribe(node.consumer(presettles, priority()), this, new Callback<>() {
-            @Override
-            public void onSuccess(ConsumerHandle opened) {
+        connection().session().subscribe(node.consumer(presettles, priority()), this, Callback.of(opened -> {
                 resolving = false;
                 consumer = opened;
                 resuming.requeueUndeliverable();
@@ -231,10 +221,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
                 } else {
                     cancel();
                 }
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {
+            }, error -> {
                 if (error instanceof BrokerError.NotFound && mayRetry()) {
                     // For example, a shared subscription just lost its last link and must be recreated.
                     connection().termini().onQueueLost(node);
@@ -242,15 +229,8 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
                     findSource();
                     return;
                 }
-                resolving = false;
-                if (pending()) {
-                    Amqp10Error mapped = Amqp10Error.of(error);
-                    refuse(mapped.condition(), mapped.description());
-                } else {
-                    cancel();
-                }
-            }
-        });
+                refuseOrEnd(Amqp10Error.of(error));
+            }));
     }
 
     private boolean mayRetry() {

@@ -63,7 +63,7 @@ final class DeliveryFrameWriter {
 
     void begin(Delivery delivery, int deliveryId, long deliveryTag, boolean resumes, boolean sentSettled) {
         link.encode(delivery, message);
-        hold = link.connection().client().holdOutput(message.largestArray());
+        hold = link.connection().session().holdOutput(message.largestArray());
         inProgress = true;
         first = true;
         resumed = resumes;

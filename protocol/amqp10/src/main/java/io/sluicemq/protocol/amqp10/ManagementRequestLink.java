@@ -78,7 +78,7 @@ final class ManagementRequestLink extends ControlMessageLink {
             throw Amqp10Exception.link(AmqpError.DECODE_ERROR, e.getMessage());
         }
         settle(assembled, Accepted.getInstance());
-        ManagementOperation.run(connection().client(), connection().options().containerId(), request, response -> {
+        ManagementOperation.run(connection().session(), connection().options().containerId(), request, response -> {
             if (!attached()) {
                 return;
             }

@@ -2,7 +2,6 @@ package io.sluicemq.protocol.amqp10;
 
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.Broker;
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.UserPrincipal;
@@ -194,19 +193,13 @@ final class OutboundHandshake implements ConnectionHandshake {
     /** Pauses reading until the callback fires. */
     private <T> Callback<T> pausing(Consumer<T> done) {
         connection.pauses().add(Reason.HANDSHAKE);
-        return new Callback<>() {
-            @Override
-            public void onSuccess(T result) {
+        return Callback.of(result -> {
                 done.accept(result);
                 connection.pauses().remove(Reason.HANDSHAKE);
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {
+            }, error -> {
                 Amqp10Error mapped = Amqp10Error.of(error);
                 connection.fail(Amqp10Exception.connection(mapped.condition(), mapped.description()));
                 connection.pauses().remove(Reason.HANDSHAKE);
-            }
-        };
+            });
     }
 }

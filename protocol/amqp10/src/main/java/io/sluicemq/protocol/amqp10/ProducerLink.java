@@ -176,9 +176,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
     }
 
     private void findTarget(Target requested) {
-        connection().termini().target(name(), requested, new TerminusCallback<>() {
-            @Override
-            public void onSuccess(ResolvedTarget found) {
+        connection().termini().target(name(), requested, TerminusCallback.of(found -> {
                 resolving = false;
                 node = found;
                 if (pending()) {
@@ -186,18 +184,14 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
                 } else {
                     releaseTerminus();
                 }
-            }
-
-            @Override
-            public void onFailure(Amqp10Error error) {
+            }, error -> {
                 resolving = false;
                 if (pending()) {
                     refuse(error.condition(), error.description());
                 } else {
                     releaseTerminus();
                 }
-            }
-        });
+            }));
     }
 
     private Attach attachResponse() {
@@ -220,7 +214,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         attach(response
                 .setTarget(node.response())
                 .setMaxMessageSize(UnsignedLong.valueOf(
-                        Math.min(connection().options().maxMessageBytes(), connection().client().maxMessageBytes())))
+                        Math.min(connection().options().maxMessageBytes(), connection().session().maxMessageBytes())))
                 .setOfferedCapabilities(DELAYED_DELIVERY));
         if (!attached()) {
             return;
@@ -387,7 +381,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             assembly = null;
             routingTag = assembled.tag;
             complete(stillUnsettled(assembled), assembled.format, assembled.state, payload, bytes, at, length);
-            connection().reader().clear();
+            connection().parser().clear();
             if (reserved != null) {
                 reserved.release();
             }
@@ -500,7 +494,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
                     PartialDelivery.unsupportedFormat(format));
             return;
         }
-        Amqp10MessageParser message = connection().reader();
+        Amqp10MessageParser message = connection().parser();
         try {
             if (payload == null) {
                 message.read(bytes, at, length);
@@ -563,9 +557,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         if (transaction != null) {
             transaction.onLookupStarted();
         }
-        relay.resolve(to, kind, new TerminusCallback<>() {
-            @Override
-            public void onSuccess(PublishDestination destination) {
+        relay.resolve(to, kind, TerminusCallback.of(destination -> {
                 credit.addResolvingBytes(-heldBytes);
                 routingTag = tag;
                 // Publish even if the link has since detached, because the message arrived first.
@@ -579,18 +571,14 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
                 if (transaction != null) {
                     transaction.onLookupFinished();
                 }
-            }
-
-            @Override
-            public void onFailure(Amqp10Error error) {
+            }, error -> {
                 credit.addResolvingBytes(-heldBytes);
                 routingTag = tag;
                 rejectUnpublished(received, transaction, error.condition(), error.description());
                 if (transaction != null) {
                     transaction.onLookupFinished();
                 }
-            }
-        });
+            }));
         // Like a publish, a lookup adds load to other event loops.
         connection().inbound().onPublished();
         replenishCredit();
@@ -606,7 +594,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
                     received, transaction, AmqpError.INVALID_FIELD, "message subject is too long for a routing key");
             return;
         }
-        BrokerSession client = connection().client();
+        BrokerSession client = connection().session();
         Message message =
                 incoming.toMessage(to.exchange(), key, client, connection().loop().currentTimeMillis());
         credit.estimate(message.sizeBytes());
@@ -688,8 +676,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             Amqp10Error error) {
         boolean unsettled = received != null && !received.isSettled();
         if (unsettled && (!attached() || OutcomeNegotiator.supportsRejected(remoteAttach.getSource()))) {
-            ErrorCondition condition = new ErrorCondition(error.condition(), error.description());
-            finish(received, within(transaction, new Rejected().setError(condition)));
+            finish(received, within(transaction, new Rejected().setError(error.toCondition())));
             return;
         }
         if (unsettled) {

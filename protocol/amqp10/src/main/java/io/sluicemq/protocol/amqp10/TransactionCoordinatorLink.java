@@ -108,17 +108,7 @@ final class TransactionCoordinatorLink extends ControlMessageLink {
             transaction.rollBack();
             settle(delivery, Accepted.getInstance());
         } else {
-            transaction.commit(new TerminusCallback<>() {
-                @Override
-                public void onSuccess(Void result) {
-                    settle(delivery, Accepted.getInstance());
-                }
-
-                @Override
-                public void onFailure(Amqp10Error reason) {
-                    onCommitFailed(delivery, reason);
-                }
-            });
+            transaction.commit(TerminusCallback.of(_ -> settle(delivery, Accepted.getInstance()), reason -> onCommitFailed(delivery, reason)));
         }
     }
 

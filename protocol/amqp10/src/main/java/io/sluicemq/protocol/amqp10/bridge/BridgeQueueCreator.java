@@ -36,7 +36,7 @@ final class BridgeQueueCreator implements SessionListener {
     CompletableFuture<Void> run(LinkBroker broker, String virtualHost, UserPrincipal user) {
         Broker.SessionSpec spec =
                 new Broker.SessionSpec(virtualHost, user, entry.label(), Amqp10Protocol.NAME, "SluiceMQ", this);
-        broker.connect(spec, loop, new LinkCallback<>(session -> create(broker, session), error -> {
+        broker.connect(spec, loop, Callback.of(session -> create(broker, session), error -> {
             log(error);
             done.complete(null);
         }));
@@ -58,7 +58,7 @@ final class BridgeQueueCreator implements SessionListener {
 
     private Callback<Void> step(BrokerSession session) {
         pending++;
-        return new LinkCallback<>(created -> countDown(session), error -> {
+        return Callback.of(created -> countDown(session), error -> {
             log(error);
             countDown(session);
         });
@@ -66,7 +66,7 @@ final class BridgeQueueCreator implements SessionListener {
 
     private void countDown(BrokerSession session) {
         if (--pending == 0) {
-            session.close(LinkCallback.always(() -> done.complete(null)));
+            session.close(Callback.always(() -> done.complete(null)));
         }
     }
 

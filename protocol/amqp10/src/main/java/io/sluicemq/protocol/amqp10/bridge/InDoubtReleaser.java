@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkBroker;
 import io.sluicemq.base.LogEvent;
@@ -47,7 +48,7 @@ final class InDoubtReleaser {
                     each.queue(), cause));
             result.complete(all);
         };
-        loop.execute(() -> broker.inDoubt(loop, release, new LinkCallback<>(
+        loop.execute(() -> broker.inDoubt(loop, release, Callback.of(
                 done, error -> result.completeExceptionally(new IllegalStateException(error.toString())))));
         return result;
     }

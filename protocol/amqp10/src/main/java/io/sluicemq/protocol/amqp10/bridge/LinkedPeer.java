@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
 import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.blocking.BlockingEpisode.Subject;
@@ -18,6 +19,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.peer.PeerLink;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.connection.ConnectionLogger;
 import java.util.ArrayList;
@@ -355,7 +357,7 @@ final class LinkedPeer implements PeerConnection.Handler, RunningEntry {
         };
         if (running && !isForeign()) {
             environment().broker().inDoubt(loop, each -> false,
-                    new LinkCallback<>(resolve, error -> connection.close(RouteLink.condition(error))));
+                    Callback.of(resolve, error -> connection.close(Amqp10Error.of(error).toCondition())));
         }
     }
 

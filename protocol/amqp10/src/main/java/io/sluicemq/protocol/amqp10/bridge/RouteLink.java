@@ -1,6 +1,5 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
@@ -80,7 +79,7 @@ abstract class RouteLink {
     /** Returns the callback for a broker request. A failure stops the link. */
     final <T> Callback<T> request(Consumer<T> done) {
         requests++;
-        return new LinkCallback<>(
+        return Callback.of(
                 result -> {
                     requests--;
                     done.accept(result);
@@ -88,7 +87,7 @@ abstract class RouteLink {
                 },
                 failure -> {
                     requests--;
-                    fail(condition(failure));
+                    fail(Amqp10Error.of(failure).toCondition());
                 });
     }
 
@@ -175,11 +174,6 @@ abstract class RouteLink {
                 .setReceiverSettleMode(ReceiverSettleMode.FIRST)
                 .setSource(source.setDefaultOutcome(Released.getInstance()).setCapabilities(capability))
                 .setTarget(target.setCapabilities(capability));
-    }
-
-    static ErrorCondition condition(BrokerError failure) {
-        Amqp10Error mapped = Amqp10Error.of(failure);
-        return new ErrorCondition(mapped.condition(), mapped.description());
     }
 
     static String describe(ErrorCondition cause) {

@@ -16,6 +16,7 @@ import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.ForeignMessageCodec;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
 import io.sluicemq.protocol.amqp10.peer.PeerReceiver;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.List;
 import java.util.Map;
@@ -171,7 +172,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             peer.operations()
                     .receivePublished(id, route.linkQueue(), this::onReplaced, request(opened -> stream = opened));
         } else if (!resolveOnly && peer.session().checkPublishAccess("", route.queue()) instanceof BrokerError denied) {
-            fail(condition(denied));
+            fail(Amqp10Error.of(denied).toCondition());
         } else if (sources == null && !resolveOnly && !queueExists()) {
             createQueue(remote);
         } else {
@@ -412,7 +413,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
                 return;
             } else if (!isEnded()) {
                 refusing = true;
-                ErrorCondition cause = condition(failure);
+                ErrorCondition cause = Amqp10Error.of(failure).toCondition();
                 String loss = settlement == null ? "; pre-settled messages were dropped" : "";
                 RouteReceiver.this.fail(new ErrorCondition(cause.getCondition(), cause.getDescription() + loss));
                 if (!stopSent && !peer.isForeign()) {

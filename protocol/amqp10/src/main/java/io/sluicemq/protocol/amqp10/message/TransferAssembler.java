@@ -136,7 +136,7 @@ public final class TransferAssembler {
     }
 
     /** Parses the assembled message. No payload may be added afterwards. */
-    public Amqp10MessageParser read(Amqp10MessageParser reader) throws MalformedMessageException {
-        return reader.read(head, headLength, body, bodyLength);
+    public Amqp10MessageParser read(Amqp10MessageParser parser) throws MalformedMessageException {
+        return parser.read(head, headLength, body, bodyLength);
     }
 }

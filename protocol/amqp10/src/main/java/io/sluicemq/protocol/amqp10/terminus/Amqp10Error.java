@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.protocol.common.ClientError;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 
 /** An error for a detach frame or rejected outcome (part 2, §2.8.14): a condition and a human-readable description. */
 public record Amqp10Error(Symbol condition, String description) {
@@ -35,5 +36,9 @@ public record Amqp10Error(Symbol condition, String description) {
             case INTERNAL_ERROR -> AmqpError.INTERNAL_ERROR;
         };
         return new Amqp10Error(condition, described.description());
+    }
+
+    public ErrorCondition toCondition() {
+        return new ErrorCondition(condition, description);
     }
 }

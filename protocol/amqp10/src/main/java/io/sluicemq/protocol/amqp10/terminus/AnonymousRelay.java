@@ -84,9 +84,7 @@ public final class AnonymousRelay implements ResolvedTarget {
         }
         List<TerminusCallback<PublishDestination>> all = new ArrayList<>(List.of(callback));
         waiting.put(lookup, all);
-        destinations.resolve(to, kind, new TerminusCallback<>() {
-            @Override
-            public void onSuccess(PublishDestination destination) {
+        destinations.resolve(to, kind, TerminusCallback.of(destination -> {
                 waiting.remove(lookup);
                 // Reply addresses are not cached, because only a lookup shows whether the requester is still there.
                 if (!to.startsWith(ReplyAddress.PREFIX)) {
@@ -94,14 +92,10 @@ public final class AnonymousRelay implements ResolvedTarget {
                     trimCache();
                 }
                 all.forEach(each -> each.onSuccess(destination));
-            }
-
-            @Override
-            public void onFailure(Amqp10Error error) {
+            }, error -> {
                 waiting.remove(lookup);
                 all.forEach(each -> each.onFailure(error));
-            }
-        });
+            }));
     }
 
     /** Pays for a new entry, or evicts the least recently used one. */

@@ -22,15 +22,19 @@ public interface TerminusCallback<T> {
 
     /** Returns a callback that runs {@code then} on success and forwards failure to {@code callback}. */
     static <T> TerminusCallback<T> chain(TerminusCallback<?> callback, Consumer<T> then) {
+        return of(then, callback::onFailure);
+    }
+
+    static <T> TerminusCallback<T> of(Consumer<T> done, Consumer<Amqp10Error> failed) {
         return new TerminusCallback<>() {
             @Override
             public void onSuccess(T result) {
-                then.accept(result);
+                done.accept(result);
             }
 
             @Override
             public void onFailure(Amqp10Error error) {
-                callback.onFailure(error);
+                failed.accept(error);
             }
         };
     }

@@ -208,27 +208,7 @@ public final class TerminusResolver {
                     }
                     subscriptions.toTopic(
                             linkName, named, kind, new LinkAddress.Topic(node.name(), true), filters,
-                            new TerminusCallback<>() {
-                                @Override
-                                public void onSuccess(ResolvedSource subscription) {
-                                    callback.onSuccess(dynamic(subscription, link));
-                                }
-
-                                @Override
-                                public void onFailure(Amqp10Error error) {
-                                    dynamicNodes.onLinkEnded(link, LinkEndCause.CLOSED, new TerminusCallback<>() {
-                                        @Override
-                                        public void onSuccess(Void result) {
-                                            callback.onFailure(error);
-                                        }
-
-                                        @Override
-                                        public void onFailure(Amqp10Error second) {
-                                            callback.onFailure(error);
-                                        }
-                                    });
-                                }
-                            });
+                            TerminusCallback.of(subscription -> callback.onSuccess(dynamic(subscription, link)), error -> dynamicNodes.onLinkEnded(link, LinkEndCause.CLOSED, TerminusCallback.of(_ -> callback.onFailure(error), _ -> callback.onFailure(error)))));
                 }));
     }
 
