@@ -17,7 +17,7 @@ public interface Broker {
     /** Returns the event loop that owns state shared by all connections of a protocol. It never changes. */
     Loop homeLoop();
 
-    /** Returns the ID by which clients recognise this broker, also after a restart; empty if it serves no clients. */
+    /** Returns the ID by which clients recognize this broker, also after a restart; empty if it serves no clients. */
     default String brokerId() {
         return "";
     }

@@ -1,9 +1,6 @@
 package io.sluicemq.api;
 
-/**
- * The reason the broker rejected a request. Each protocol maps errors to its own codes and texts with an exhaustive
- * switch, so a new error does not compile until every protocol handles it.
- */
+/** The reason the broker rejected a request. Each protocol maps errors to its own codes and texts. */
 public sealed interface BrokerError {
 
     /** The type of resource that an error refers to. */

@@ -30,14 +30,14 @@ public interface BrokerSession extends TopologyOperations, ProducerOperations, C
     void releaseClientId(Callback<@Nullable Void> callback);
 
     /**
-     * Counts a new channel (AMQP 1.0 session) against the limits. Report its closing with {@link #onChannelsChanged}.
+     * Counts a new channel or session against the limits. Report its closing with {@link #onChannelsChanged}.
      *
      * @return the error if the channel is not allowed, otherwise null
      */
     @Nullable
     BrokerError openChannel();
 
-    /** Adjusts this client's count of open channels (AMQP 1.0 sessions). */
+    /** Adjusts this client's count of open channels or sessions. */
     void onChannelsChanged(int delta);
 
     ConnectionMemory connectionMemory();
@@ -79,7 +79,7 @@ public interface BrokerSession extends TopologyOperations, ProducerOperations, C
         int publish(Message message, Producer producer);
 
         /**
-         * Keeps a message in memory at the transaction's expense, without publishing it.
+         * Keeps a message in memory, charged to the transaction, without publishing it.
          *
          * @param onCommitted receives the message just before a commit succeeds; otherwise the message is dropped
          */

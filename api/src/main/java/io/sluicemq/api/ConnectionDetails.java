@@ -47,14 +47,14 @@ public record ConnectionDetails(
     }
 
     /**
-     * An AMQP 0-9-1 channel or an AMQP 0-10 or 1.0 session.
+     * An AMQP 0-9-1 channel, or a session of another protocol.
      *
      * @param prefetch the limit on unsettled deliveries for each new consumer; 0 for no limit
      * @param sharedPrefetch the limit for all consumers together; 0 for no limit
      * @param confirms whether publisher confirms are enabled
      * @param parkedMessages the number of publishes waiting for address capacity
      * @param blockedOn a description of the address and limit that block them; empty if none is blocked
-     * @param links empty for AMQP 0-9-1
+     * @param links empty for AMQP 0-9-1 and Core
      * @param targets a bounded list of recent publish destinations
      */
     public record Channel(
@@ -88,7 +88,7 @@ public record ConnectionDetails(
     public record Target(String producer, String exchange, String routingKey, long messages) {}
 
     /**
-     * An AMQP 1.0 link or an AMQP 0-10 subscription.
+     * An AMQP 1.0 link, an AMQP 0-10 subscription or an OpenWire consumer.
      *
      * @param role {@code producer} (the client sends), {@code consumer}, {@code coordinator} or {@code management}
      * @param address the source or target address; empty if anonymous or unknown

@@ -20,6 +20,6 @@ public interface Protocol {
     /** Creates the engine for a connection. The first bytes are then passed to {@link ProtocolEngine#input}. */
     ProtocolEngine open(TransportConnection transport);
 
-    /** Returns the protocol header to send to a peer whose own header was not recognised. */
+    /** Returns the protocol header to send to a peer whose own header was not recognized. */
     byte[] protocolHeader();
 }

@@ -6,7 +6,7 @@ import io.sluicemq.base.Quota;
 /**
  * The resource usage and limits of one user or virtual host. Thread-safe.
  *
- * @param channels channels or AMQP 1.0 sessions; users only
+ * @param channels channels or sessions; users only
  * @param queues for a user, only the limit: queues outlive users, so they are counted separately by user name
  * @param messageBytes the maximum message size
  * @param suspendedLinks the maximum number of suspended AMQP 1.0 links; users only

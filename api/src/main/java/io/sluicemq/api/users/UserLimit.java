@@ -6,7 +6,7 @@ import java.util.Optional;
 /** A resource that can be limited per user. */
 public enum UserLimit {
     CONNECTIONS("max-connections"),
-    /** Channels or AMQP 1.0 sessions, over all connections. */
+    /** Channels or sessions, over all connections. */
     CHANNELS("max-channels"),
     /** Existing queues that the user declared, over any protocol. */
     QUEUES("max-queues"),

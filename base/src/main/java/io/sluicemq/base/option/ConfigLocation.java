@@ -11,7 +11,7 @@ public record ConfigLocation(String source, int line, int column) {
         return new ConfigLocation(source, 0, 0);
     }
 
-    /** Returns the format that editors recognise, such as {@code sluicemq.yaml:7:11}. */
+    /** Returns the format that editors recognize, such as {@code sluicemq.yaml:7:11}. */
     @Override
     public String toString() {
         return line == 0 ? source : source + ":" + line + ":" + column;

@@ -65,7 +65,7 @@ final class Amqp091Handshake {
 
     // ---- client frames
 
-    /** Consumes the protocol header (spec §4.2.2), or responds to an unsupported one with ours and closes. */
+    /** Consumes the protocol header (spec §4.2.2), or sends a supported one and closes. */
     void header(ByteBuf in) {
         switch (ProtocolHeader.examine(in)) {
             case NEED_MORE -> {}

@@ -230,7 +230,7 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
         report().setTuning(settings().channelMax(), 0, (int) TimeUnit.MILLISECONDS.toSeconds(millis / 2));
     }
 
-    /** Announces one node without connectors, so the client keeps the address that it dialled. */
+    /** Announces one node without connectors, so the client keeps the address that it connected to. */
     private void sendTopology() {
         PacketWriter out = packet(PacketType.CLUSTER_TOPOLOGY_V2, PING_CHANNEL).bool(false);
         out.string(context.broker().brokerId()).int64(loop().currentTimeMillis()).nulls(2).bool(true).nulls(1).end();

@@ -15,7 +15,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** A consumer or browser. Its credit counts packet bytes and may become negative, so one byte buys one message. */
+/** A consumer or browser. Its credit counts packet bytes and may become negative, so one byte permits a message. */
 @LoopOwned
 final class CoreConsumer extends CreditedConsumer {
     /** The longest wait of a forced delivery for credit, which the client sends from another thread. */

@@ -77,7 +77,7 @@ final class CoreProducer extends ParkingProducer {
         return queues;
     }
 
-    /** Logs the failure of a send for which the client asked no response. */
+    /** Logs the failure of a send for which the client requested no response. */
     void onUnreportedFailure(CoreError error) {
         rejected |= error.code() == CoreError.ADDRESS_FULL;
         connection.log().log(LogEvent.SESSION_ERROR, "Dropped an asynchronous send of {}: {}", description(),
@@ -103,7 +103,7 @@ final class CoreProducer extends ParkingProducer {
         }
     }
 
-    /** Pays in full, because a client with too little credit waits without asking again. */
+    /** Grants all requested credit, because a client with too little credit waits without asking again. */
     void grant() {
         if (owedBytes > 0 && isOpen()) {
             session.packet(rejected ? PacketType.FAIL_CREDITS : PacketType.CREDITS).int32(owedBytes)

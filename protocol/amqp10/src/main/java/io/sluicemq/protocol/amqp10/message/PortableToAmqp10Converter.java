@@ -170,7 +170,7 @@ final class PortableToAmqp10Converter {
                     .read(sections.bytes(), sections.from(), sections.length())
                     .bodyOnly();
         } catch (MalformedMessageException e) {
-            // The publisher mislabelled the body, so treat it as opaque data.
+            // The publisher mislabeled the body, so treat it as opaque data.
             return false;
         }
     }

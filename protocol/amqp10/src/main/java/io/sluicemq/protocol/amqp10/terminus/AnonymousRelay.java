@@ -67,7 +67,7 @@ public final class AnonymousRelay implements ResolvedTarget {
 
     /**
      * Resolves an address, auto-creating a queue as an attach does. To preserve message order, lookups for one address
-     * and kind complete in order, and {@link #cache} returns null until they have.
+     * and kind complete in order, and {@link #cached} returns null until they have.
      *
      * @param to the address; null fails with {@code amqp:precondition-failed}
      */
@@ -98,7 +98,7 @@ public final class AnonymousRelay implements ResolvedTarget {
             }));
     }
 
-    /** Pays for a new entry, or evicts the least recently used one. */
+    /** Reserves memory for a new entry, or evicts the least recently used one. */
     private void trimCache() {
         if (cache.size() <= capacity) {
             return;

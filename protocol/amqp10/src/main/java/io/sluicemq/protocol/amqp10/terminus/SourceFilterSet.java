@@ -100,14 +100,14 @@ record SourceFilterSet(MessageFilter selector, boolean noLocal, String bindingKe
     }
 
     /** Returns the filters for the attach response, or null if none. {@code bindings} includes binding key filters. */
-    Map<Symbol, Object> honoured(boolean bindings) {
-        Map<Symbol, Object> honoured = new LinkedHashMap<>();
+    Map<Symbol, Object> applied(boolean bindings) {
+        Map<Symbol, Object> applied = new LinkedHashMap<>();
         recognized.forEach((kind, filter) -> {
             boolean binding = kind == Kind.DIRECT_BINDING || kind == Kind.TOPIC_BINDING;
             if (!binding || bindings) {
-                honoured.put(filter.getKey(), filter.getValue());
+                applied.put(filter.getKey(), filter.getValue());
             }
         });
-        return honoured.isEmpty() ? null : honoured;
+        return applied.isEmpty() ? null : applied;
     }
 }

@@ -179,7 +179,7 @@ public final class TerminusResolver {
         response.setExpiryPolicy(expiry(requested));
         response.setTimeout(LinkRetention.timeout(requested.getTimeout()));
         response.setDistributionMode(browses ? TopicSubscriptionResolver.COPY : MOVE);
-        response.setFilter(filters.honoured(false));
+        response.setFilter(filters.applied(false));
         if (kind.isQueue()) {
             response.setCapabilities(kind.capability());
         }

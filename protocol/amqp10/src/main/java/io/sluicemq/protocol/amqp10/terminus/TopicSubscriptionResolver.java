@@ -201,7 +201,7 @@ final class TopicSubscriptionResolver {
         Source response = new Source();
         response.setAddress(requested.getAddress());
         response.setDistributionMode(COPY);
-        response.setFilter(request.filters.honoured(request.keyApplied));
+        response.setFilter(request.filters.applied(request.keyApplied));
         boolean durable = lifetime == QueueLifetime.DURABLE || lifetime == QueueLifetime.SHARED;
         response.setDurable(durable ? TerminusDurability.CONFIGURATION : TerminusDurability.NONE);
         response.setExpiryPolicy(switch (lifetime) {

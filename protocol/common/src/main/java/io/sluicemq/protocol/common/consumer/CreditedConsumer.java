@@ -68,7 +68,7 @@ public abstract class CreditedConsumer implements ConsumerTarget {
     }
 
     /**
-     * Writes a delivery and, unless it is pre-settled, takes over the duty to settle it.
+     * Writes a delivery and, unless it is pre-settled, becomes responsible for settling it.
      *
      * @return the byte credit that it costs, or {@link #SKIPPED}
      */
