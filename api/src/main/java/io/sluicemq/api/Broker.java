@@ -17,15 +17,11 @@ public interface Broker {
     /** Returns the event loop that owns state shared by all connections of a protocol. It never changes. */
     Loop homeLoop();
 
-    /** Returns the ID by which clients recognize this broker, also after a restart; empty if it serves no clients. */
-    default String brokerId() {
-        return "";
-    }
+    /** Returns the persistent ID of the broker's data directory; a random one if there is no such directory. */
+    String brokerId();
 
     /** Returns 16 hexadecimal digits that a client cannot compute from the text. They do not change with a restart. */
-    default String sign(String text) {
-        throw new UnsupportedOperationException("this broker serves no clients");
-    }
+    String sign(String text);
 
     /** Adjusts the counts of suspended links and their deliveries by the given deltas. Call on {@link #homeLoop}. */
     void onSuspendedLinksChanged(int links, int deliveries);

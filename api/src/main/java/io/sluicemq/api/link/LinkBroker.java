@@ -16,10 +16,6 @@ public interface LinkBroker extends Broker {
     /** Returns the link operations of one of this broker's sessions. Call on the session's event loop. */
     LinkOperations links(BrokerSession session);
 
-    /** Returns the persistent ID of the broker's data directory; a random one if there is no such directory. */
-    @Override
-    String brokerId();
-
     /**
      * Lists the in-doubt messages of all links, including links that are no longer configured.
      *

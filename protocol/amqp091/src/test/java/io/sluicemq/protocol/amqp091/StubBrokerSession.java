@@ -138,6 +138,16 @@ final class StubBrokerSession implements Broker, BrokerSession {
     }
 
     @Override
+    public String brokerId() {
+        return "stub";
+    }
+
+    @Override
+    public String sign(String text) {
+        throw new AssertionError("AMQP 0-9-1 signs nothing");
+    }
+
+    @Override
     public String virtualHost() {
         return "/";
     }

@@ -88,6 +88,16 @@ public final class Amqp10Redirect implements Protocol {
         }
 
         @Override
+        public String brokerId() {
+            throw new IllegalStateException("a redirected connection has no broker");
+        }
+
+        @Override
+        public String sign(String text) {
+            throw new IllegalStateException("a redirected connection has no broker");
+        }
+
+        @Override
         public void onSuspendedLinksChanged(int links, int deliveries) {
             throw new IllegalStateException("a redirected connection has no links");
         }
