@@ -3,8 +3,8 @@ package io.sluicemq.selector;
 import io.sluicemq.api.MessageFilter;
 
 /**
- * Compiles message selectors (Jakarta Messaging §3.8.1, without extensions). Thread-safe. Edge cases are handled as
- * follows:
+ * Compiles message selectors (Jakarta Messaging §3.8.1, plus the {@code %} operator and {@code JMSExpiration}).
+ * Thread-safe. Edge cases are handled as follows:
  * <ul>
  * <li>Every comparison of different types is false. Ordering strings or booleans is an error if detectable at parse
  * time, and false otherwise.

@@ -34,7 +34,8 @@ import java.util.Set;
 final class SelectorParser {
 
     private static final Set<String> HEADER_FIELDS = Set.of(
-            "JMSDeliveryMode", "JMSPriority", "JMSMessageID", "JMSTimestamp", "JMSCorrelationID", "JMSType");
+            "JMSDeliveryMode", "JMSPriority", "JMSMessageID", "JMSTimestamp", "JMSCorrelationID", "JMSType",
+            "JMSExpiration");
 
     private final SelectorLexer lexer;
     private SelectorToken token;
@@ -312,7 +313,7 @@ final class SelectorParser {
         throw new AssertionError(first.kind());
     }
 
-    /** §3.8.1.1: only six JMS header fields are selectable. The prefixes JMSX and JMS_ denote properties. */
+    /** Allows the header fields of §3.8.1.1 and JMSExpiration. The prefixes JMSX and JMS_ denote properties. */
     private IdentifierExpression identifier(SelectorToken token) throws InvalidSelectorException {
         String name = token.text();
         if (name.startsWith("JMS") && !name.startsWith("JMSX") && !name.startsWith("JMS_")

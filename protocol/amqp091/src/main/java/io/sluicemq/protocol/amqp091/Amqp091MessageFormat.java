@@ -70,6 +70,7 @@ public final class Amqp091MessageFormat implements MessageFormat {
                 Amqp091ToPortableConverter.creationTime(properties) instanceof Instant time
                         ? time.toEpochMilli()
                         : null;
+            case "JMSExpiration" -> MessageFormat.jmsExpiration(message, PublishMetadata.expiryTime(properties));
             case "JMSMessageID" -> properties.messageId();
             case "JMSCorrelationID" -> properties.correlationId();
             case "JMSType" -> properties.type();

@@ -113,6 +113,16 @@ record PublishMetadata(
         return Long.parseLong(text);
     }
 
+    /** Returns the absolute expiry time that Qpid JMS sends in the expiration property, or 0. */
+    static long expiryTime(BasicProperties properties) {
+        try {
+            long expiration = expiration(properties);
+            return expiration >= MIN_EPOCH_MILLIS ? expiration : 0;
+        } catch (InvalidPropertyException e) {
+            return 0; // a message from a linked broker is not validated
+        }
+    }
+
     private static List<String> keys(BasicProperties properties, String name) {
         if (!properties.hasHeader(name)) {
             return List.of();

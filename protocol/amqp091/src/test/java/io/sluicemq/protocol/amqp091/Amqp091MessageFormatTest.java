@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp091;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFormat;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
@@ -61,6 +62,18 @@ class Amqp091MessageFormatTest {
         assertThat(selectable("JMSMessageID")).isEqualTo("ID:1");
         assertThat(selectable("JMSCorrelationID")).isEqualTo("c");
         assertThat(selectable("JMSType")).isEqualTo("t");
+    }
+
+    @Test
+    void shouldDeriveJmsExpirationFromTheTimeToLive() {
+        MessageFormat format = Amqp091MessageFormat.INSTANCE;
+        byte[] header = BasicProperties.EMPTY.edit().set(BasicProperty.EXPIRATION, "500").build().bytes();
+        Message message = new Message(format, "", "q", List.of(), header, new byte[0], false, 0, 500, null);
+
+        assertThat(format.selectorValue(message, "JMSExpiration")).isNull();
+        assertThat(format.selectorValue(message.published(1000), "JMSExpiration")).isEqualTo(1500L);
+        assertThat(format.selectorValue(message.deadLettered("", "q", List.of(), List.of()), "JMSExpiration"))
+                .isEqualTo(0L);
     }
 
     @Test

@@ -17,6 +17,7 @@ final class CoreFilters {
             "Durable", "JMSDeliveryMode",
             "Priority", "JMSPriority",
             "Timestamp", "JMSTimestamp",
+            "Expiration", "JMSExpiration",
             "UserID", "JMSMessageID",
             "GroupID", "JMSXGroupID");
 

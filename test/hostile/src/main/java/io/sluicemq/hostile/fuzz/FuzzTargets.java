@@ -133,7 +133,7 @@ final class FuzzTargets {
         format.headers(message);
         format.group(message);
         format.originalExpiration(message);
-        for (String name : List.of("n", "JMSMessageID", "JMSCorrelationID", "JMSTimestamp", "JMSXUserID")) {
+        for (String name : List.of("n", "JMSMessageID", "JMSCorrelationID", "JMSTimestamp", "JMSExpiration", "JMSXUserID")) {
             format.selectorValue(message, name);
         }
         PortableMessage portable = format.toPortable(message);

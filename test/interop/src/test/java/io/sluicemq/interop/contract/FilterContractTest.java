@@ -67,12 +67,14 @@ class FilterContractTest {
         message.setDoubleProperty("price", 2.5);
         message.setBooleanProperty("urgent", true);
         sending.send(queue, "other");
-        sending.producer(queue).send(message, DeliveryMode.PERSISTENT, 3, 0);
+        sending.producer(queue).send(message, DeliveryMode.PERSISTENT, 3, 600_000);
 
         String selector = "JMSType = 'order' AND JMSCorrelationID = 'request-1' AND JMSPriority = 3"
                 + " AND JMSDeliveryMode = 'PERSISTENT' AND JMSTimestamp / 1000000 BETWEEN 1600000 AND 9000000"
+                + " AND (JMSExpiration - JMSTimestamp) / 1000 BETWEEN 540 AND 660"
                 + " AND colour LIKE 'r%' AND price > 2 AND urgent = TRUE AND missing IS NULL";
         fixture.jmsSession().consume(queue, selector, false).expect("match");
+        fixture.jmsSession().consume(queue, "JMSExpiration = 0", false).expect("other");
     }
 
     @Contract(ContractFeature.SELECTORS)

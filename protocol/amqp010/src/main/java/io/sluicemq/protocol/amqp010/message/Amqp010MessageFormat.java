@@ -59,7 +59,7 @@ public final class Amqp010MessageFormat implements MessageFormat {
             case "JMSPriority" -> header.priority();
             case "JMSDeliveryMode" -> message.durable() ? "PERSISTENT" : "NON_PERSISTENT";
             case "JMSTimestamp" -> header.timeMillis("timestamp");
-            case "JMSExpiration" -> header.timeMillis("expiration");
+            case "JMSExpiration" -> MessageFormat.jmsExpiration(message, header.timeMillis("expiration"));
             case "JMSMessageID" -> header.messageId();
             case "JMSCorrelationID" -> header.text("correlation-id");
             case "JMSXUserID" -> header.text("user-id");

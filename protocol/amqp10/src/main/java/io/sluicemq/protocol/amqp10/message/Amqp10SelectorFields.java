@@ -1,8 +1,10 @@
 package io.sluicemq.protocol.amqp10.message;
 
 import io.sluicemq.api.Message;
+import io.sluicemq.api.MessageFormat;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
+import java.util.Objects;
 import java.util.UUID;
 
 /**
@@ -26,7 +28,8 @@ final class Amqp10SelectorFields {
             case "JMSPriority" -> message.priority();
             case "JMSDeliveryMode" -> message.durable() ? "PERSISTENT" : "NON_PERSISTENT";
             case "JMSTimestamp" -> integer(header, MessageSectionCode.CREATION_TIME);
-            case "JMSExpiration" -> integer(header, MessageSectionCode.ABSOLUTE_EXPIRY_TIME);
+            case "JMSExpiration" -> MessageFormat.jmsExpiration(
+                    message, Objects.requireNonNullElse(integer(header, MessageSectionCode.ABSOLUTE_EXPIRY_TIME), 0L));
             case "JMSXGroupID" -> text(header, MessageSectionCode.GROUP_ID);
             case "JMSXGroupSeq" -> groupSequence(header);
             case "JMSXUserID" -> userId(header);

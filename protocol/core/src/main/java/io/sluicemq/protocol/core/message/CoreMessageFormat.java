@@ -52,7 +52,8 @@ public final class CoreMessageFormat implements MessageFormat {
                 header.property(CoreHeader.GROUP_SEQUENCE) instanceof Integer number
                         ? number
                         : header.property(identifier);
-            case "AMQExpiration", "HQExpiration" -> header.expiration();
+            // Subscriptions that were stored by earlier versions use the Core names.
+            case "JMSExpiration", "AMQExpiration", "HQExpiration" -> MessageFormat.jmsExpiration(message, header.expiration());
             case "AMQAddress" -> OutgoingCoreMessage.destinationOf(message.exchange(), message.routingKey()).name();
             case "AMQSize", "HQSize" -> message.headerBytes() + message.bodyBytes();
             default -> header.property(identifier);

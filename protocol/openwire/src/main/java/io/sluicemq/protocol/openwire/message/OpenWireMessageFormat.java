@@ -46,7 +46,7 @@ public final class OpenWireMessageFormat implements MessageFormat {
             case "JMSPriority" -> header.priority();
             case "JMSDeliveryMode" -> message.durable() ? "PERSISTENT" : "NON_PERSISTENT";
             case "JMSTimestamp" -> header.timestamp();
-            case "JMSExpiration" -> header.expiration();
+            case "JMSExpiration" -> MessageFormat.jmsExpiration(message, header.expiration());
             case "JMSMessageID" -> header.messageId();
             case "JMSCorrelationID" -> header.correlationId();
             case "JMSType" -> header.jmsType();
