@@ -2,6 +2,7 @@ package io.sluicemq.hostile.fuzz;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.api.Delivery;
 import io.sluicemq.api.Message;
 import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.MessageFormat;
@@ -17,8 +18,14 @@ import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
 import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
+import io.sluicemq.protocol.core.codec.MalformedPacketException;
+import io.sluicemq.protocol.core.codec.PacketReader;
+import io.sluicemq.protocol.core.codec.PacketWriter;
 import io.sluicemq.protocol.core.message.CoreDialect;
+import io.sluicemq.protocol.core.message.CoreHeader;
 import io.sluicemq.protocol.core.message.CoreMessageFormat;
+import io.sluicemq.protocol.core.message.IncomingCoreMessage;
+import io.sluicemq.protocol.core.message.OutgoingCoreMessage;
 import io.sluicemq.protocol.openwire.message.OpenWireMessageFormat;
 import io.sluicemq.selector.InvalidSelectorException;
 import io.sluicemq.selector.SelectorCompiler;
@@ -65,6 +72,9 @@ final class FuzzTargets {
         // These need no broker and run much faster.
         all.add(stored("codec-amqp091", PROTOCOLS.getFirst(), Amqp091MessageFormat.INSTANCE));
         all.add(stored("codec-core", new FuzzedCore("artemis", CoreDialect.ARTEMIS), CoreMessageFormat.INSTANCE));
+        FuzzedCore hornetQ = new FuzzedCore("hornetq", CoreDialect.HORNETQ);
+        all.add(new FuzzTarget(
+                "codec-hornetq", hornetQ.messages().stream().map(hornetQ::publish).toList(), FuzzTargets::translate));
         all.add(stored("codec-amqp010", new FuzzedAmqp010(), Amqp010MessageFormat.INSTANCE));
         all.add(stored("codec-openwire", new FuzzedOpenWire(), OpenWireMessageFormat.INSTANCE));
         all.add(new FuzzTarget("codec-amqp10", new FuzzedAmqp10().messages(), FuzzTargets::parseSections));
@@ -117,6 +127,23 @@ final class FuzzTargets {
             return format.isValidHeader(parts.getFirst()) && readAll(new Message(
                     format, "", "", List.of(), parts.getFirst(), parts.getLast(), true, 4, Message.NO_TTL, null));
         });
+    }
+
+    /** Decodes a HornetQ send packet. Its stored form must be valid, and encodable in both dialects. */
+    private static boolean translate(byte[] packet) {
+        Message message;
+        try {
+            PacketReader in = new PacketReader(packet);
+            in.skip(PacketWriter.HEADER_BYTES);
+            message = IncomingCoreMessage.read(in, CoreDialect.HORNETQ).toMessage("", "q", null, 0);
+        } catch (MalformedPacketException e) {
+            return false;
+        }
+        for (CoreDialect dialect : CoreDialect.values()) {
+            byte[] header = OutgoingCoreMessage.of(message, Delivery.NEVER, dialect, 16).header();
+            CoreHeader.read(new PacketReader(header), dialect);
+        }
+        return readAll(message);
     }
 
     private static boolean parseSections(byte[] input) {

@@ -69,10 +69,14 @@ record FuzzedCore(String name, CoreDialect dialect) implements FuzzedProtocol {
 
     @Override
     public byte[] publish(byte[] content) {
+        return publish(ADDRESS, content);
+    }
+
+    private byte[] publish(String address, byte[] content) {
         List<byte[]> parts = FuzzedProtocol.split(content);
         int extra = dialect == CoreDialect.HORNETQ ? Integer.BYTES : 0;
         return join(packet(PacketType.SEND, SESSION).int32(PacketWriter.HEADER_BYTES + extra + parts.getLast().length)
-                .bytes(parts.getLast()).nulls(extra).int64(0).nullableSimpleString(ADDRESS).bytes(parts.getFirst())
+                .bytes(parts.getLast()).nulls(extra).int64(0).nullableSimpleString(address).bytes(parts.getFirst())
                 .bool(true));
     }
 
@@ -114,6 +118,36 @@ record FuzzedCore(String name, CoreDialect dialect) implements FuzzedProtocol {
                         packet(PacketType.COMMIT, TRANSACTED).int64(1),
                         packet(PacketType.STOP, TRANSACTED),
                         packet(PacketType.ROLLBACK, TRANSACTED).bool(true),
-                        packet(PacketType.CLOSE, TRANSACTED))));
+                        packet(PacketType.CLOSE, TRANSACTED))),
+                prefixedDestinations(),
+                join(
+                        xid(PacketType.XA_START), xid(PacketType.XA_END).bool(false), xid(PacketType.XA_PREPARE),
+                        packet(PacketType.XA_RECOVER, SESSION), xid(PacketType.XA_COMMIT).bool(false)));
+    }
+
+    private static PacketWriter xid(byte type) {
+        return packet(type, SESSION).int32(1).int32(1).int8('b').int32(1).int8('g');
+    }
+
+    /** The packets of HornetQ's JMS client: address prefixes, the first queue requests, and a default address. */
+    private byte[] prefixedDestinations() {
+        String tag = dialect.tag();
+        byte[] content = messages().getFirst();
+        return RawFrames.join(
+                join(
+                        packet(PacketType.ADD_METADATA, SESSION).string("jms-session").string("").bool(true),
+                        packet(PacketType.CREATE_QUEUE, SESSION).simpleString("jms.temptopic.t")
+                                .simpleString("jms.temptopic.t").nullableSimpleString("_" + tag + "X=-1")
+                                .bool(false).bool(true).bool(true),
+                        packet(PacketType.CREATE_SHARED_QUEUE, SESSION).simpleString("jms.topic.t")
+                                .simpleString("c.s")
+                                .nullableSimpleString(tag + "Durable = 'DURABLE' AND __" + tag + "_CID<>'c'")
+                                .bool(true).bool(true),
+                        packet(PacketType.QUEUE_QUERY, SESSION).simpleString("c.s"),
+                        packet(PacketType.CREATE_CONSUMER, SESSION).int64(0).simpleString("jms.queue.q")
+                                .nullableSimpleString(tag + "Expiration > 0").bool(false).bool(true),
+                        packet(PacketType.CONSUMER_CREDITS, SESSION).int64(0).int32(-1),
+                        packet(PacketType.START, SESSION)),
+                publish("jms.queue.q", content), publish(null, content));
     }
 }
