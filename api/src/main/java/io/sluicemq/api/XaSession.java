@@ -51,8 +51,8 @@ public interface XaSession {
     int publish(XaId xid, Message message);
 
     /**
-     * Acknowledges deliveries in a branch. The broker is then responsible for settling them. Without an association they
-     * are rolled back at once, and an unprepared branch becomes rollback-only.
+     * Acknowledges deliveries in a branch. The broker then settles them. Without an association they are
+     * rolled back at once, and an unprepared branch becomes rollback-only.
      *
      * @param onRollback runs on a rollback, before its result, unless this session is closed. It returns true to take
      *     the deliveries back, for a client that redelivers locally. Otherwise the broker requeues them.

@@ -83,7 +83,9 @@ public enum LogEvent {
             "Fix the client. Watch for this event after upgrading clients or the broker."),
     CHANNEL_ERROR(2104, Level.INFO, "An AMQP 0-9-1 channel was closed with an error. The connection stays open.",
             "Fix the client, unless it expects the error."),
-    SESSION_ERROR(2105, Level.INFO, "An AMQP session was ended with an error, or an asynchronous Core request failed. The connection stays open.",
+    SESSION_ERROR(2105, Level.INFO,
+            "An AMQP session was ended with an error, or an asynchronous Core request failed. The connection"
+                    + " stays open.",
             "Fix the client."),
     LINK_ERROR(2106, Level.INFO, "An AMQP 1.0 link was detached with an error. The session stays open.",
             "Fix the client, unless it expects the error."),

@@ -108,7 +108,8 @@ final class TransactionCoordinatorLink extends ControlMessageLink {
             transaction.rollBack();
             settle(delivery, Accepted.getInstance());
         } else {
-            transaction.commit(TerminusCallback.of(_ -> settle(delivery, Accepted.getInstance()), reason -> onCommitFailed(delivery, reason)));
+            transaction.commit(TerminusCallback.of(
+                    _ -> settle(delivery, Accepted.getInstance()), reason -> onCommitFailed(delivery, reason)));
         }
     }
 

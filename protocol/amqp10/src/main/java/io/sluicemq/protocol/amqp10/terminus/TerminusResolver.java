@@ -206,9 +206,12 @@ public final class TerminusResolver {
                         callback.onSuccess(dynamic(queueNode(linkName, named, kind, node.name(), filters), link));
                         return;
                     }
+                    TerminusCallback<ResolvedSource> subscribed = TerminusCallback.of(
+                            subscription -> callback.onSuccess(dynamic(subscription, link)),
+                            error -> dynamicNodes.onLinkEnded(link, LinkEndCause.CLOSED, TerminusCallback.of(
+                                    _ -> callback.onFailure(error), _ -> callback.onFailure(error))));
                     subscriptions.toTopic(
-                            linkName, named, kind, new LinkAddress.Topic(node.name(), true), filters,
-                            TerminusCallback.of(subscription -> callback.onSuccess(dynamic(subscription, link)), error -> dynamicNodes.onLinkEnded(link, LinkEndCause.CLOSED, TerminusCallback.of(_ -> callback.onFailure(error), _ -> callback.onFailure(error)))));
+                            linkName, named, kind, new LinkAddress.Topic(node.name(), true), filters, subscribed);
                 }));
     }
 

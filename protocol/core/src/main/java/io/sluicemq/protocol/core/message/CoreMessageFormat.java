@@ -52,8 +52,7 @@ public final class CoreMessageFormat implements MessageFormat {
                 header.property(CoreHeader.GROUP_SEQUENCE) instanceof Integer number
                         ? number
                         : header.property(identifier);
-            // Subscriptions that were stored by earlier versions use the Core names.
-            case "JMSExpiration", "AMQExpiration", "HQExpiration" -> MessageFormat.jmsExpiration(message, header.expiration());
+            case "JMSExpiration" -> MessageFormat.jmsExpiration(message, header.expiration());
             case "AMQAddress" -> OutgoingCoreMessage.destinationOf(message.exchange(), message.routingKey()).name();
             case "AMQSize", "HQSize" -> message.headerBytes() + message.bodyBytes();
             default -> header.property(identifier);
