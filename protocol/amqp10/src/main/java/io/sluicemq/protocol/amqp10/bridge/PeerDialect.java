@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
-import io.sluicemq.protocol.common.message.QpidAddressConverter;
+import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;

@@ -14,7 +14,7 @@ import io.sluicemq.api.value.UnsignedLong;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.message.ManagementRequest;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
-import io.sluicemq.protocol.common.message.QpidAddressConverter;
+import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -7,7 +7,7 @@ import io.sluicemq.api.PortableMessage.Property;
 import io.sluicemq.api.value.Array;
 import io.sluicemq.api.value.Symbol;
 import io.sluicemq.api.value.UnsignedInteger;
-import io.sluicemq.protocol.common.message.JmsMessageType;
+import io.sluicemq.protocol.common.conversion.JmsMessageType;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.EnumMap;
