@@ -64,7 +64,8 @@ public final class Amqp091MessageFormat implements MessageFormat {
     public Object selectorValue(Message message, String identifier) {
         BasicProperties properties = BasicProperties.of(message.header());
         return switch (identifier) {
-            case "JMSPriority" -> properties.has(BasicProperty.PRIORITY) ? properties.priority() : PortableMessage.DEFAULT_JMS_PRIORITY;
+            case "JMSPriority" ->
+                properties.has(BasicProperty.PRIORITY) ? properties.priority() : PortableMessage.DEFAULT_JMS_PRIORITY;
             case "JMSDeliveryMode" -> message.durable() ? "PERSISTENT" : "NON_PERSISTENT";
             case "JMSTimestamp" ->
                 Amqp091ToPortableConverter.creationTime(properties) instanceof Instant time

@@ -358,7 +358,7 @@ final class ChannelConsumeHandler {
         @Override
         public boolean load(Delivery delivery) {
             return !(delivery instanceof ResentDelivery resent)
-                    || resent.load( connection.session(), this::onLoaded);
+                    || resent.load(connection.session(), this::onLoaded);
         }
 
         private void onLoaded() {

@@ -389,12 +389,12 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, ControlMess
     /** Returns a callback that runs {@code done} after terminus cleanup and saves any error for the detach frame. */
     final TerminusCallback<Void> cleanupCallback(Runnable done) {
         return TerminusCallback.of(_ -> done.run(), error -> {
-                connection().log().log(LogEvent.LINK_CLEANUP_FAILED,
-                        "Failed to delete the subscription or temporary destination of link '{}': {}", name,
-                        error.description());
-                cleanupError = error.toCondition();
-                done.run();
-            });
+            connection().log().log(LogEvent.LINK_CLEANUP_FAILED,
+                    "Failed to delete the subscription or temporary destination of link '{}': {}", name,
+                    error.description());
+            cleanupError = error.toCondition();
+            done.run();
+        });
     }
 
     final void onReleased() {

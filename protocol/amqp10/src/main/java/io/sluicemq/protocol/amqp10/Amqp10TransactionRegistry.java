@@ -309,19 +309,19 @@ final class Amqp10TransactionRegistry {
                 work.settle(deliveries, run);
             }
             work.commit(Callback.of(_ -> {
-                    committing--;
-                    for (Retired each : inOrder()) {
-                        if (!each.settled) {
-                            each.sent.link().outcomes().onOutcomeFinal(each.sent, each.state);
-                        }
+                committing--;
+                for (Retired each : inOrder()) {
+                    if (!each.settled) {
+                        each.sent.link().outcomes().onOutcomeFinal(each.sent, each.state);
                     }
-                    clearRetired();
-                    callback.onSuccess(null);
-                }, error -> {
-                    committing--;
-                    undoRetirements();
-                    callback.onFailure(Amqp10Error.of(error));
-                }));
+                }
+                clearRetired();
+                callback.onSuccess(null);
+            }, error -> {
+                committing--;
+                undoRetirements();
+                callback.onFailure(Amqp10Error.of(error));
+            }));
         }
     }
 }

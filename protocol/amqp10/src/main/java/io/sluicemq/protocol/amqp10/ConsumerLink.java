@@ -181,15 +181,15 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
     private void findSource() {
         Source requested = remoteAttach.getSource();
         TerminusCallback<ResolvedSource> callback = TerminusCallback.of(found -> {
-                node = found;
-                expiryPolicy = found.response().getExpiryPolicy();
-                if (pending()) {
-                    subscribe();
-                } else {
-                    resolving = false;
-                    cancel();
-                }
-            }, this::refuseOrEnd);
+            node = found;
+            expiryPolicy = found.response().getExpiryPolicy();
+            if (pending()) {
+                subscribe();
+            } else {
+                resolving = false;
+                cancel();
+            }
+        }, this::refuseOrEnd);
         if (requested == null) {
             connection().termini().lookup(name(), callback);
         } else {
@@ -213,24 +213,24 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
             return;
         }
         connection().session().subscribe(node.consumer(presettles, priority()), this, Callback.of(opened -> {
-                resolving = false;
-                consumer = opened;
-                resuming.requeueUndeliverable();
-                if (pending()) {
-                    attach();
-                } else {
-                    cancel();
-                }
-            }, error -> {
-                if (error instanceof BrokerError.NotFound && mayRetry()) {
-                    // For example, a shared subscription just lost its last link and must be recreated.
-                    connection().termini().onQueueLost(node);
-                    node = null;
-                    findSource();
-                    return;
-                }
-                refuseOrEnd(Amqp10Error.of(error));
-            }));
+            resolving = false;
+            consumer = opened;
+            resuming.requeueUndeliverable();
+            if (pending()) {
+                attach();
+            } else {
+                cancel();
+            }
+        }, error -> {
+            if (error instanceof BrokerError.NotFound && mayRetry()) {
+                // For example, a shared subscription just lost its last link and must be recreated.
+                connection().termini().onQueueLost(node);
+                node = null;
+                findSource();
+                return;
+            }
+            refuseOrEnd(Amqp10Error.of(error));
+        }));
     }
 
     private boolean mayRetry() {

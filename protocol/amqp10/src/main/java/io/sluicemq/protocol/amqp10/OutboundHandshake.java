@@ -194,12 +194,12 @@ final class OutboundHandshake implements ConnectionHandshake {
     private <T> Callback<T> pausing(Consumer<T> done) {
         connection.pauses().add(Reason.HANDSHAKE);
         return Callback.of(result -> {
-                done.accept(result);
-                connection.pauses().remove(Reason.HANDSHAKE);
-            }, error -> {
-                Amqp10Error mapped = Amqp10Error.of(error);
-                connection.fail(Amqp10Exception.connection(mapped.condition(), mapped.description()));
-                connection.pauses().remove(Reason.HANDSHAKE);
-            });
+            done.accept(result);
+            connection.pauses().remove(Reason.HANDSHAKE);
+        }, error -> {
+            Amqp10Error mapped = Amqp10Error.of(error);
+            connection.fail(Amqp10Exception.connection(mapped.condition(), mapped.description()));
+            connection.pauses().remove(Reason.HANDSHAKE);
+        });
     }
 }

@@ -186,7 +186,7 @@ final class OutgoingResumeState {
 
     /** Returns false while the next delivery's message is read from the journal; {@code resume} runs afterwards. */
     boolean loadNext(Runnable resume) {
-        return due.peek().delivery.load( link.connection().session(), resume);
+        return due.peek().delivery.load(link.connection().session(), resume);
     }
 
     /** Requeues the next delivery if {@link #loadNext} could not read its message; returns whether it did. */

@@ -177,21 +177,21 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
 
     private void findTarget(Target requested) {
         connection().termini().target(name(), requested, TerminusCallback.of(found -> {
-                resolving = false;
-                node = found;
-                if (pending()) {
-                    attach();
-                } else {
-                    releaseTerminus();
-                }
-            }, error -> {
-                resolving = false;
-                if (pending()) {
-                    refuse(error.condition(), error.description());
-                } else {
-                    releaseTerminus();
-                }
-            }));
+            resolving = false;
+            node = found;
+            if (pending()) {
+                attach();
+            } else {
+                releaseTerminus();
+            }
+        }, error -> {
+            resolving = false;
+            if (pending()) {
+                refuse(error.condition(), error.description());
+            } else {
+                releaseTerminus();
+            }
+        }));
     }
 
     private Attach attachResponse() {
@@ -558,27 +558,27 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             transaction.onLookupStarted();
         }
         relay.resolve(to, kind, TerminusCallback.of(destination -> {
-                credit.addResolvingBytes(-heldBytes);
-                routingTag = tag;
-                // Publish even if the link has since detached, because the message arrived first.
-                if (transaction != null && transaction.isDischarged()) {
-                    if (received != null) {
-                        finish(received, transaction.accepted());
-                    }
-                } else if (connection().running()) {
-                    route(received, copy, destination, to, transaction, retried);
+            credit.addResolvingBytes(-heldBytes);
+            routingTag = tag;
+            // Publish even if the link has since detached, because the message arrived first.
+            if (transaction != null && transaction.isDischarged()) {
+                if (received != null) {
+                    finish(received, transaction.accepted());
                 }
-                if (transaction != null) {
-                    transaction.onLookupFinished();
-                }
-            }, error -> {
-                credit.addResolvingBytes(-heldBytes);
-                routingTag = tag;
-                rejectUnpublished(received, transaction, error.condition(), error.description());
-                if (transaction != null) {
-                    transaction.onLookupFinished();
-                }
-            }));
+            } else if (connection().running()) {
+                route(received, copy, destination, to, transaction, retried);
+            }
+            if (transaction != null) {
+                transaction.onLookupFinished();
+            }
+        }, error -> {
+            credit.addResolvingBytes(-heldBytes);
+            routingTag = tag;
+            rejectUnpublished(received, transaction, error.condition(), error.description());
+            if (transaction != null) {
+                transaction.onLookupFinished();
+            }
+        }));
         // Like a publish, a lookup adds load to other event loops.
         connection().inbound().onPublished();
         replenishCredit();

@@ -160,7 +160,8 @@ final class FuzzTargets {
         format.headers(message);
         format.group(message);
         format.originalExpiration(message);
-        for (String name : List.of("n", "JMSMessageID", "JMSCorrelationID", "JMSTimestamp", "JMSExpiration", "JMSXUserID")) {
+        for (String name : List.of("n", "JMSMessageID", "JMSCorrelationID", "JMSTimestamp", "JMSExpiration",
+                "JMSXUserID")) {
             format.selectorValue(message, name);
         }
         PortableMessage portable = format.toPortable(message);

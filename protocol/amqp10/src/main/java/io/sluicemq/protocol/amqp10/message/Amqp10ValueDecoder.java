@@ -66,7 +66,8 @@ final class Amqp10ValueDecoder {
             case Amqp10TypeCode.BINARY_8, Amqp10TypeCode.BINARY_32 ->
                 new Binary(Arrays.copyOfRange(bytes, at + sizeWidth(code), EncodedValueReader.end(bytes, at, code)));
             case Amqp10TypeCode.STRING_8, Amqp10TypeCode.STRING_32 -> EncodedValueReader.text(bytes, at, code);
-            case Amqp10TypeCode.SYMBOL_8, Amqp10TypeCode.SYMBOL_32 -> new Symbol(EncodedValueReader.text(bytes, at, code));
+            case Amqp10TypeCode.SYMBOL_8, Amqp10TypeCode.SYMBOL_32 ->
+                new Symbol(EncodedValueReader.text(bytes, at, code));
             case Amqp10TypeCode.LIST_0 -> List.of();
             case Amqp10TypeCode.LIST_8, Amqp10TypeCode.LIST_32 -> list(bytes, at, sizeWidth(code));
             case Amqp10TypeCode.MAP_8, Amqp10TypeCode.MAP_32 -> map(bytes, at, sizeWidth(code));

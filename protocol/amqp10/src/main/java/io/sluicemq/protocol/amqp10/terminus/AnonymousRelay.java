@@ -85,17 +85,17 @@ public final class AnonymousRelay implements ResolvedTarget {
         List<TerminusCallback<PublishDestination>> all = new ArrayList<>(List.of(callback));
         waiting.put(lookup, all);
         destinations.resolve(to, kind, TerminusCallback.of(destination -> {
-                waiting.remove(lookup);
-                // Reply addresses are not cached, because only a lookup shows whether the requester is still there.
-                if (!to.startsWith(ReplyAddress.PREFIX)) {
-                    cache.computeIfAbsent(to, key -> new EnumMap<>(DestinationKind.class)).put(kind, destination);
-                    trimCache();
-                }
-                all.forEach(each -> each.onSuccess(destination));
-            }, error -> {
-                waiting.remove(lookup);
-                all.forEach(each -> each.onFailure(error));
-            }));
+            waiting.remove(lookup);
+            // Reply addresses are not cached, because only a lookup shows whether the requester is still there.
+            if (!to.startsWith(ReplyAddress.PREFIX)) {
+                cache.computeIfAbsent(to, key -> new EnumMap<>(DestinationKind.class)).put(kind, destination);
+                trimCache();
+            }
+            all.forEach(each -> each.onSuccess(destination));
+        }, error -> {
+            waiting.remove(lookup);
+            all.forEach(each -> each.onFailure(error));
+        }));
     }
 
     /** Reserves memory for a new entry, or evicts the least recently used one. */

@@ -101,7 +101,8 @@ public final class OpenWireConverter {
         annotations.put(PortableMessage.JMS_TYPE, type.code());
         if (header.replyTo() instanceof JmsDestination replyTo) {
             properties.put(Property.REPLY_TO, replyTo.name());
-            annotations.put(PortableMessage.JMS_REPLY_TO, (byte) ((replyTo.temporary() ? 2 : 0) + (replyTo.topic() ? 1 : 0)));
+            annotations.put(PortableMessage.JMS_REPLY_TO,
+                    (byte) ((replyTo.temporary() ? 2 : 0) + (replyTo.topic() ? 1 : 0)));
         }
         return new PortableMessage(header.priority(), properties, annotations, headers, message.deaths(), body);
     }
@@ -167,7 +168,8 @@ public final class OpenWireConverter {
         if (address == null) {
             return null;
         }
-        boolean declaredTopic = source.annotations().get(PortableMessage.JMS_REPLY_TO) instanceof Byte type && type == 1;
+        boolean declaredTopic =
+                source.annotations().get(PortableMessage.JMS_REPLY_TO) instanceof Byte type && type == 1;
         QpidAddressConverter.Route route = QpidAddressConverter.toRoute(address, declaredTopic);
         boolean topic = !route.exchange().isEmpty();
         String name =
