@@ -2,7 +2,7 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.admin.AdminCaller;
-import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.base.AuditLogger;
@@ -22,7 +22,7 @@ record LocalProvisioningAdmin(SharedSettings settings) implements ProvisioningAd
     }
 
     @Override
-    public List<Policy> policies(String virtualHost) {
+    public List<PolicyDefinition> policies(String virtualHost) {
         return of(virtualHost).policies().stream().map(AddressPolicy::source).toList();
     }
 
@@ -69,7 +69,7 @@ record LocalProvisioningAdmin(SharedSettings settings) implements ProvisioningAd
     }
 
     @Override
-    public void deletePolicy(AdminCaller caller, Policy policy) {
+    public void deletePolicy(AdminCaller caller, PolicyDefinition policy) {
         settings.deletePolicy(policy);
         AuditLogger.logChange(LogEvent.LIMITS_SET, caller.toString(), "deleted " + policy);
     }

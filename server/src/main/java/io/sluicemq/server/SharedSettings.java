@@ -1,6 +1,6 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.base.LogEvent;
@@ -339,14 +339,14 @@ final class SharedSettings {
                 () -> limitVirtualHost(stored, name, key, Optional.of(max).filter(each -> each >= 0)))));
         definitions.addressSettings().forEach((match, values) -> steps.add(
                 () -> stored.overrideAddresses(match, SettingOverrides.checkAddress(match, values))));
-        List<Policy> configured = state.base().policies();
+        List<PolicyDefinition> configured = state.base().policies();
         definitions.policies().stream().filter(each -> !configured.contains(each)).forEach(policy -> steps.add(() -> {
             requireVirtualHost(stored, policy.virtualHost());
             PolicyMapper.map(policy);
             removePolicy(stored, policy);
             stored.policies().add(policy);
         }));
-        definitions.policies().stream().map(Policy::virtualHost).distinct().forEach(name -> steps.add(
+        definitions.policies().stream().map(PolicyDefinition::virtualHost).distinct().forEach(name -> steps.add(
                 () -> PolicyMapper.checkLimits(
                         name, stored.policies().stream().filter(each -> each.virtualHost().equals(name)).toList())));
         steps.add(() -> SettingsDocuments.encode(SettingsDocuments.SETTINGS, stored.text()));
@@ -361,11 +361,11 @@ final class SharedSettings {
         return problems;
     }
 
-    synchronized void deletePolicy(Policy policy) {
+    synchronized void deletePolicy(PolicyDefinition policy) {
         change(stored -> removePolicy(stored, policy));
     }
 
-    private void removePolicy(StoredSettings stored, Policy policy) {
+    private void removePolicy(StoredSettings stored, PolicyDefinition policy) {
         if (state.base().policies().stream().anyMatch(policy::hasNameOf)) {
             throw new IllegalStateException(policy + " is defined in the configuration and must be changed there");
         }

@@ -111,13 +111,13 @@ public interface BrokerAdmin {
      *
      * @param defaultQueueType the virtual host's default at the time of {@link #declare}
      */
-    List<Declarations.Rejection> check(Declarations declarations, String defaultQueueType);
+    List<TopologyDeclarations.Rejection> check(TopologyDeclarations declarations, String defaultQueueType);
 
     /**
      * Creates the missing resources, without checking permissions, and returns the rejected declarations. Nothing is
      * changed or deleted, and no binding is added to a rejected queue or exchange. Validates on the calling thread.
      */
-    CompletableFuture<List<Declarations.Rejection>> declare(Declarations declarations);
+    CompletableFuture<List<TopologyDeclarations.Rejection>> declare(TopologyDeclarations declarations);
 
     CompletableFuture<QueueStatus> declareQueue(AdminCaller caller, String virtualHost, QueueSpec spec);
 

@@ -18,13 +18,13 @@ public interface ProvisioningAdmin {
             Map<String, VirtualHostMetadata> virtualHosts,
             Map<String, Map<String, Long>> virtualHostLimits,
             Map<String, Map<String, String>> addressSettings,
-            List<Policy> policies) {}
+            List<PolicyDefinition> policies) {}
 
     /** The policies that apply to a resource, and their combined definition. */
     record AppliedPolicies(@Nullable String policy, @Nullable String operatorPolicy, Map<String, Object> definition) {}
 
     /** Returns a virtual host's configured and stored policies and operator policies, highest priority first. */
-    List<Policy> policies(String virtualHost);
+    List<PolicyDefinition> policies(String virtualHost);
 
     AppliedPolicies policiesOf(String virtualHost, QueueSpec queue);
 
@@ -42,5 +42,5 @@ public interface ProvisioningAdmin {
     void define(AdminCaller caller, SettingDefinitions definitions);
 
     /** @throws IllegalStateException if the policy is in the configuration, or the change cannot be stored */
-    void deletePolicy(AdminCaller caller, Policy policy);
+    void deletePolicy(AdminCaller caller, PolicyDefinition policy);
 }

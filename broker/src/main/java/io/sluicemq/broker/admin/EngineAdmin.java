@@ -20,7 +20,7 @@ import io.sluicemq.api.admin.BrokerOverview;
 import io.sluicemq.api.admin.BrokerOverview.LoopView;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.ConsumerView;
-import io.sluicemq.api.admin.Declarations;
+import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.MessageMoveResult;
@@ -408,13 +408,13 @@ public final class EngineAdmin implements BrokerAdmin {
     // ---- actions
 
     @Override
-    public List<Declarations.Rejection> check(Declarations declarations, String defaultQueueType) {
+    public List<TopologyDeclarations.Rejection> check(TopologyDeclarations declarations, String defaultQueueType) {
         return new DeclarationPlan(declarations, hosts.get(declarations.virtualHost()), defaultQueueType, filters)
                 .rejections();
     }
 
     @Override
-    public CompletableFuture<List<Declarations.Rejection>> declare(Declarations declarations) {
+    public CompletableFuture<List<TopologyDeclarations.Rejection>> declare(TopologyDeclarations declarations) {
         VirtualHost host = host(declarations.virtualHost());
         return new DeclarationPlan(declarations, host, host.policies().defaultQueueType(), filters).apply();
     }

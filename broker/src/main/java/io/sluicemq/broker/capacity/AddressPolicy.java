@@ -1,18 +1,18 @@
 package io.sluicemq.broker.capacity;
 
-import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.PolicyDefinition;
 import java.util.Collections;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * A validated {@link Policy}. Two instances are equal if their sources are.
+ * A validated {@link PolicyDefinition}. Two instances are equal if their sources are.
  *
  * @param pattern tests a name; thread-safe
  * @param arguments the queue and exchange arguments that have the effect of the definition
  */
-public record AddressPolicy(Policy source, Predicate<String> pattern, Map<String, Object> arguments) {
+public record AddressPolicy(PolicyDefinition source, Predicate<String> pattern, Map<String, Object> arguments) {
 
     /** RabbitMQ skips a whole policy for a queue whose type lacks one of its keys. */
     private static final Map<String, Set<String>> EXCLUDING_KEYS = Map.of(

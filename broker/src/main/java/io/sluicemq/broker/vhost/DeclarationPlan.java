@@ -7,8 +7,8 @@ import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
-import io.sluicemq.api.admin.Declarations;
-import io.sluicemq.api.admin.Declarations.Rejection;
+import io.sluicemq.api.admin.TopologyDeclarations;
+import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.capacity.DeferralQueue;
 import io.sluicemq.broker.capacity.VirtualHostPolicies;
@@ -31,7 +31,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Function;
 
 /**
- * Compares {@link Declarations} with a virtual host's topology, and creates what is missing. Built on any thread;
+ * Compares {@link TopologyDeclarations} with a virtual host's topology, and creates what is missing. Built on any thread;
  * {@link #apply} hands it over to the topology's loop.
  */
 public final class DeclarationPlan {
@@ -56,7 +56,7 @@ public final class DeclarationPlan {
 
     /** @param host null to plan for an empty virtual host, without {@link #apply} */
     public DeclarationPlan(
-            Declarations wanted, VirtualHost host, String defaultQueueType, Function<String, MessageFilter> filters) {
+            TopologyDeclarations wanted, VirtualHost host, String defaultQueueType, Function<String, MessageFilter> filters) {
         this.host = host;
         this.hostName = wanted.virtualHost();
         this.existing = host == null ? RoutingTable.withDefaults() : host.table();

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.Message;
-import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressPolicy;
 import io.sluicemq.broker.capacity.AddressSettings;
@@ -132,7 +132,7 @@ class InboundStreamTest {
         RecordingCallback<Void> blocked = stream.publishes(2);
         assertThat(blocked.done).isFalse();
 
-        AddressPolicy policy = new AddressPolicy(new Policy("/", "p", false, "q", "queues", 0, Map.of()), _ -> true,
+        AddressPolicy policy = new AddressPolicy(new PolicyDefinition("/", "p", false, "q", "queues", 0, Map.of()), _ -> true,
                 Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
         broker.engine.addressSettings(new AddressSettings(List.of(), SlowConsumerTopicRules.NONE,
                 Map.of("/", new VirtualHostPolicies(List.of(policy), "classic"))));

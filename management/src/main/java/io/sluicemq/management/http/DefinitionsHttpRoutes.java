@@ -6,7 +6,7 @@ import io.sluicemq.api.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ExchangeView;
-import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
@@ -113,7 +113,7 @@ final class DefinitionsHttpRoutes {
         return json.put("rabbitmq_definition_format", format);
     }
 
-    private Stream<Policy> policies(String host, boolean operator) {
+    private Stream<PolicyDefinition> policies(String host, boolean operator) {
         return server.provisioning().policies(host).stream().filter(each -> each.operator() == operator);
     }
 

@@ -3,7 +3,7 @@ package io.sluicemq.management.http;
 import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.admin.BrokerAdmin;
-import io.sluicemq.api.admin.Declarations;
+import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.VirtualHostMetadata;
@@ -59,7 +59,7 @@ final class DefinitionsImport {
             new SettingDefinitions(new LinkedHashMap<>(), new LinkedHashMap<>(), new LinkedHashMap<>(),
                     new ArrayList<>());
     private final Map<String, UserDefinition> users = new LinkedHashMap<>();
-    private final Map<String, Declarations> topology = new LinkedHashMap<>();
+    private final Map<String, TopologyDeclarations> topology = new LinkedHashMap<>();
 
     DefinitionsImport(BrokerAdmin broker, ServerAdmin server, ApiRequest call, String target) {
         this.broker = broker;
@@ -147,7 +147,7 @@ final class DefinitionsImport {
         return shown;
     }
 
-    private void check(Declarations declarations) {
+    private void check(TopologyDeclarations declarations) {
         String host = declarations.virtualHost();
         report(broker.check(declarations,
                 settings.virtualHosts().getOrDefault(host, server.virtualHostMetadata(host)).defaultQueueType()));
@@ -164,7 +164,7 @@ final class DefinitionsImport {
         }
     }
 
-    private void report(List<Declarations.Rejection> rejections) {
+    private void report(List<TopologyDeclarations.Rejection> rejections) {
         rejections.forEach(each -> problems.add(ApiException.describe(each.error())));
     }
 
@@ -246,9 +246,9 @@ final class DefinitionsImport {
         return numbers;
     }
 
-    private Declarations declarations(ApiRequest item) {
+    private TopologyDeclarations declarations(ApiRequest item) {
         return topology.computeIfAbsent(
-                host(item), host -> new Declarations(host, new ArrayList<>(), new ArrayList<>(), new ArrayList<>()));
+                host(item), host -> new TopologyDeclarations(host, new ArrayList<>(), new ArrayList<>(), new ArrayList<>()));
     }
 
     private void virtualHost(ApiRequest item) {

@@ -1,6 +1,6 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
@@ -38,7 +38,7 @@ final class PolicyHttpRoutes {
                 HttpRoute.delete(one, writer, "Deletes a policy", this::delete));
     }
 
-    private Stream<Policy> of(String host) {
+    private Stream<PolicyDefinition> of(String host) {
         return server.provisioning().policies(host).stream().filter(each -> each.operator() == operator);
     }
 
@@ -47,17 +47,17 @@ final class PolicyHttpRoutes {
                 ApiJson.array().addAll(hosts.stream().flatMap(this::of).map(PolicyHttpRoutes::json).toList()));
     }
 
-    private Optional<Policy> find(ApiRequest call) {
+    private Optional<PolicyDefinition> find(ApiRequest call) {
         return of(call.administeredVirtualHost()).filter(each -> each.name().equals(call.path("name"))).findFirst();
     }
 
-    private Policy require(ApiRequest call) {
+    private PolicyDefinition require(ApiRequest call) {
         return find(call).orElseThrow(
                 () -> ApiException
                         .notFound("no policy '" + call.path("name") + "' in vhost '" + call.path("vhost") + "'"));
     }
 
-    static ObjectNode json(Policy policy) {
+    static ObjectNode json(PolicyDefinition policy) {
         ObjectNode json = ApiJson.object()
                 .put("vhost", policy.virtualHost())
                 .put("name", policy.name())
@@ -67,8 +67,8 @@ final class PolicyHttpRoutes {
         return json.set("definition", ApiJson.map(policy.definition()));
     }
 
-    static Policy read(ApiRequest body, String host, String name, boolean operator) {
-        return new Policy(host, name, operator, body.text("pattern"), body.text("apply-to", "all"),
+    static PolicyDefinition read(ApiRequest body, String host, String name, boolean operator) {
+        return new PolicyDefinition(host, name, operator, body.text("pattern"), body.text("apply-to", "all"),
                 (int) body.bodyNumber("priority", Integer.MIN_VALUE, Integer.MAX_VALUE, 0),
                 body.arguments("definition"));
     }
@@ -76,14 +76,14 @@ final class PolicyHttpRoutes {
     private ApiResponse put(ApiRequest call) {
         boolean exists = find(call).isPresent();
         authorize(call);
-        Policy policy = read(call, call.path("vhost"), call.path("name"), operator);
+        PolicyDefinition policy = read(call, call.path("vhost"), call.path("name"), operator);
         ApiException.run(() -> server.provisioning().define(
                 call.actor(), new ProvisioningAdmin.SettingDefinitions(Map.of(), Map.of(), Map.of(), List.of(policy))));
         return ApiResponse.of(exists ? 204 : 201);
     }
 
     private ApiResponse delete(ApiRequest call) {
-        Policy policy = require(call);
+        PolicyDefinition policy = require(call);
         authorize(call);
         ApiException.run(() -> server.provisioning().deletePolicy(call.actor(), policy));
         return ApiResponse.of(204);

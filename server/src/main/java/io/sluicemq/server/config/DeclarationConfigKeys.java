@@ -1,6 +1,6 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
@@ -86,7 +86,7 @@ public final class DeclarationConfigKeys {
             .example("^orders");
 
     static final Option<String> APPLY_TO = Option.of(
-            "apply-to", OptionType.oneOf(Policy.TARGETS), "The kind of resource.").defaultsTo("all");
+            "apply-to", OptionType.oneOf(PolicyDefinition.TARGETS), "The kind of resource.").defaultsTo("all");
 
     static final Option<Integer> PRIORITY = Option.of(
             "priority", OptionType.INT, "Of the matching policies, only the one with the highest priority applies.")

@@ -41,8 +41,8 @@ import io.sluicemq.api.SubscriptionQueueName;
 import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
-import io.sluicemq.api.admin.Declarations;
-import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.TopologyDeclarations;
+import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
@@ -64,7 +64,7 @@ final class DeclarationReader {
     private final List<ExchangeSpec> exchanges = new ArrayList<>();
     private final Map<String, QueueSpec> queues = new LinkedHashMap<>();
     private final List<BindingSpec> bindings = new ArrayList<>();
-    private final List<Policy> policies = new ArrayList<>();
+    private final List<PolicyDefinition> policies = new ArrayList<>();
     private final Map<Object, ConfigLocation> locations = new HashMap<>();
 
     private DeclarationReader(String host, List<ConfigProblem> problems) {
@@ -109,7 +109,7 @@ final class DeclarationReader {
         } catch (IllegalArgumentException e) {
             report(entry.location(), e.getMessage());
         }
-        Declarations resources = new Declarations(host, exchanges, List.copyOf(queues.values()), bindings);
+        TopologyDeclarations resources = new TopologyDeclarations(host, exchanges, List.copyOf(queues.values()), bindings);
         DeclaredTopology declared = new DeclaredTopology(resources, policies, locations);
         new DeclarationPlan(resources, null, VirtualHostMetadata.CLASSIC, SelectorFilters::parse).rejections()
                 .forEach(rejection -> problems.add(declared.problem(rejection)));
@@ -185,7 +185,7 @@ final class DeclarationReader {
     }
 
     private void policy(ConfigValues item, boolean operator) {
-        Policy policy = new Policy(host, item.get(POLICY_NAME), operator, item.get(PATTERN), item.get(APPLY_TO),
+        PolicyDefinition policy = new PolicyDefinition(host, item.get(POLICY_NAME), operator, item.get(PATTERN), item.get(APPLY_TO),
                 item.get(PRIORITY), item.get(DEFINITION));
         try {
             policies.add(PolicyMapper.map(policy).source());

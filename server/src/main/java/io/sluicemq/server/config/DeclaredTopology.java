@@ -1,7 +1,7 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.admin.Declarations;
-import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.TopologyDeclarations;
+import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.management.http.ApiException;
@@ -13,9 +13,9 @@ import java.util.Map;
  *
  * @param locations the source of each exchange, queue and binding
  */
-public record DeclaredTopology(Declarations resources, List<Policy> policies, Map<Object, ConfigLocation> locations) {
+public record DeclaredTopology(TopologyDeclarations resources, List<PolicyDefinition> policies, Map<Object, ConfigLocation> locations) {
 
-    public ConfigProblem problem(Declarations.Rejection rejection) {
+    public ConfigProblem problem(TopologyDeclarations.Rejection rejection) {
         return ConfigProblem.of(locations.get(rejection.spec()), DeclarationConfigKeys.DECLARATIONS.key(),
                 ApiException.describe(rejection.error()));
     }

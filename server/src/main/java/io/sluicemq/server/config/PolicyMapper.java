@@ -2,7 +2,7 @@ package io.sluicemq.server.config;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
-import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.broker.capacity.AddressPolicy;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
@@ -51,7 +51,7 @@ public final class PolicyMapper {
     }
 
     /** The message of the exception names the policy and its first error. */
-    public static AddressPolicy map(Policy policy) {
+    public static AddressPolicy map(PolicyDefinition policy) {
         try {
             SettingOverrides.parse(DeclarationConfigKeys.POLICY_NAME, policy.name());
             SettingOverrides.parse(DeclarationConfigKeys.APPLY_TO, policy.applyTo());
@@ -65,7 +65,7 @@ public final class PolicyMapper {
         }
     }
 
-    private static Map<String, Object> arguments(Policy policy) {
+    private static Map<String, Object> arguments(PolicyDefinition policy) {
         Map<String, Object> arguments = new HashMap<>();
         policy.definition().forEach((key, value) -> {
             Support support = supportOf(key);
@@ -102,7 +102,7 @@ public final class PolicyMapper {
     }
 
     /** Bounds the work of matching a name, and one tenant's share of the stored settings. */
-    public static void checkLimits(String virtualHost, List<Policy> policies) {
+    public static void checkLimits(String virtualHost, List<PolicyDefinition> policies) {
         int characters = policies.stream()
                 .mapToInt(each -> (each.name() + each.pattern() + each.definition()).length())
                 .sum();

@@ -1,6 +1,6 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.base.option.ConfigLocation;
@@ -92,7 +92,7 @@ public record ServerConfig(
     }
 
     /** The policies in {@code declarations}. */
-    public List<Policy> policies() {
+    public List<PolicyDefinition> policies() {
         return declarations.stream().flatMap(each -> each.policies().stream()).toList();
     }
 

@@ -1,6 +1,6 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.option.ConfigLocation;
@@ -149,7 +149,7 @@ public final class SettingOverrides {
     /** A configured policy hides a stored one with its name. */
     private static Map<String, VirtualHostPolicies> policies(Set<String> hosts, ServerConfig base,
             StoredSettings stored) {
-        List<Policy> configured = base.policies();
+        List<PolicyDefinition> configured = base.policies();
         Map<String, List<AddressPolicy>> byHost = Stream.concat(
                 configured.stream(),
                 stored.policies().stream().filter(each -> configured.stream().noneMatch(each::hasNameOf)))

@@ -1,6 +1,6 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.admin.Policy;
+import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.base.option.ConfigSectionList;
 import java.util.ArrayList;
@@ -29,7 +29,7 @@ public record StoredSettings(
         Map<String, VirtualHostMetadata> virtualHosts,
         Map<String, Map<String, String>> addressSettings,
         Map<String, Map<String, String>> virtualHostLimits,
-        List<Policy> policies) {
+        List<PolicyDefinition> policies) {
     public static final String FILE = "settings.json";
 
     private static final int FORMAT = 1;

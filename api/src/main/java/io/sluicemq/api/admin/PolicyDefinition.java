@@ -11,7 +11,7 @@ import java.util.Map;
  * @param applyTo one of {@link #TARGETS}
  * @param definition values by key, such as {@code max-length}
  */
-public record Policy(
+public record PolicyDefinition(
         String virtualHost, String name, boolean operator, String pattern, String applyTo, int priority,
         Map<String, Object> definition) {
 
@@ -19,7 +19,7 @@ public record Policy(
             List.of("all", "queues", "classic_queues", "quorum_queues", "streams", "exchanges");
 
     /** Whether one of the two policies replaces the other. */
-    public boolean hasNameOf(Policy other) {
+    public boolean hasNameOf(PolicyDefinition other) {
         return virtualHost.equals(other.virtualHost) && name.equals(other.name) && operator == other.operator;
     }
 

@@ -7,7 +7,7 @@ import io.sluicemq.api.TopologyOperations.QueueSpec;
 import java.util.List;
 
 /** Exchanges, queues and bindings that a virtual host is to have. */
-public record Declarations(
+public record TopologyDeclarations(
         String virtualHost, List<ExchangeSpec> exchanges, List<QueueSpec> queues, List<BindingSpec> bindings) {
 
     /** @param spec an element of one of the three lists */
