@@ -43,6 +43,10 @@ public enum LogEvent {
             "A configured queue, exchange or binding conflicts with an existing one, or could not be created. Existing"
                     + " resources are unchanged.",
             "Correct the declaration, or delete the existing resource and reload."),
+    STORED_POLICY_OVERRIDDEN(1121, Level.WARN,
+            "A policy in the configuration overrides a stored policy with the same name. The stored policy applies"
+                    + " again if the configured one is removed.",
+            "Rename the configured policy, or remove it, reload and delete the stored policy."),
     CERTIFICATE_RENEWED(1201, Level.INFO,
             "A listener or the HTTP server loaded a new TLS certificate for new connections.", "None."),
     CERTIFICATE_EXPIRING(1202, Level.WARN,

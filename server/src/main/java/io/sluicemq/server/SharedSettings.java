@@ -52,6 +52,11 @@ final class SharedSettings {
         State(ServerConfig base, StoredSettings stored) {
             this(base, base.addressSettings().rules(), stored);
         }
+
+        List<PolicyDefinition> overriddenPolicies() {
+            List<PolicyDefinition> configured = base.policies();
+            return stored.policies().stream().filter(each -> configured.stream().anyMatch(each::hasNameOf)).toList();
+        }
     }
 
     private final BrokerRuntime runtime;
@@ -73,7 +78,7 @@ final class SharedSettings {
             StoredSettings stored = found.copy();
             stored.rebase(SharedConfiguration.overridable(started.settings()))
                     .forEach(each -> LogEvent.CONFIGURATION_RELOADED.log(LOG, "The configuration changed {}", each));
-            state = new State(started.config(), stored);
+            setState(new State(started.config(), stored));
             if (found.hasOverrides() && !stored.equals(found)) {
                 documents.put(SettingsDocuments.SETTINGS, stored.text());
             }
@@ -125,7 +130,7 @@ final class SharedSettings {
         }
         StoredSettings stored = StoredSettings.parse(new String(settings, StandardCharsets.UTF_8));
         boolean reconfigured = !replicated || !stored.configuration().equals(stored().configuration());
-        state = new State(reconfigured ? baseOf(stored.configuration()) : state.base(), stored);
+        setState(new State(reconfigured ? baseOf(stored.configuration()) : state.base(), stored));
         replicated = true;
         byte[] users = all.get(SettingsDocuments.USERS);
         runtime.users().load(
@@ -405,11 +410,21 @@ final class SharedSettings {
         documents.put(SettingsDocuments.SETTINGS, next.stored().text());
     }
 
+    private void setState(State next) {
+        List<PolicyDefinition> reported = state == null ? List.of() : state.overriddenPolicies();
+        state = next;
+        for (PolicyDefinition policy : next.overriddenPolicies()) {
+            if (!reported.contains(policy)) {
+                LogEvent.STORED_POLICY_OVERRIDDEN.log(LOG, "The configuration overrides the stored {}", policy);
+            }
+        }
+    }
+
     /** Returns the settings that need a restart. */
     private List<String> apply(State next) {
         AddressSettings before = effectiveConfig().addressSettings();
         AddressSettings after = next.effective().addressSettings();
-        state = next;
+        setState(next);
         EngineRuntime serving = runtime.serving().orElse(null);
         if (serving == null) {
             return List.of();

@@ -4,19 +4,24 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import ch.qos.logback.classic.Level;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.api.admin.PolicyDefinition;
+import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.management.AdminRequestFailedException;
 import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.testkit.LogCapture;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
@@ -89,6 +94,34 @@ class ConfigReloadIT {
             broker.addressSettings(List.of(AddressOptions.match("b").maxSizeBytes(5)));
             assertThat(broker.reload().applied())
                     .containsExactly("address-settings (reverted: settings of the embedding application)");
+        }
+    }
+
+    @Test
+    void shouldWarnOnceWhenAConfiguredPolicyOverridesAStoredOne() throws Exception {
+        Path file = Files.writeString(dir.resolve("a.yaml"), "{}");
+        SluiceMQBuilder builder = SluiceMQ.builder().config(file).port(0).data(dir.resolve("d"));
+        List<PolicyDefinition> policies = Stream.of("both", "stored")
+                .map(name -> new PolicyDefinition("/", name, false, "q", "all", 0, Map.of("max-length", 1)))
+                .toList();
+        String warning = "The configuration overrides the stored policy 'both' in vhost '/'";
+        try (LogCapture log = new LogCapture()) {
+            try (SluiceMQ broker = builder.start()) {
+                broker.settings().define(new SettingDefinitions(Map.of(), Map.of(), Map.of(), policies));
+                Files.writeString(file, """
+                        declarations:
+                          - virtual-host: /
+                            policies: [{name: both, pattern: q, definition: {max-length: 2}}]
+                        """);
+                broker.reload();
+                broker.reload();
+                assertThat(log.messages(Level.WARN)).filteredOn(line -> line.contains("policy"))
+                        .containsExactly(warning);
+            }
+
+            builder.start().close();
+            assertThat(log.messages(Level.WARN)).filteredOn(line -> line.contains("policy"))
+                    .containsExactly(warning, warning);
         }
     }
 

@@ -146,7 +146,7 @@ public final class SettingOverrides {
                 List.copyOf(hosts), base.users(), base.limits(), addresses, sizes, quotas, base.declarations());
     }
 
-    /** A configured policy hides a stored one with its name. */
+    /** A configured policy overrides a stored one with its name. */
     private static Map<String, VirtualHostPolicies> policies(Set<String> hosts, ServerConfig base,
             StoredSettings stored) {
         List<PolicyDefinition> configured = base.policies();
