@@ -75,7 +75,7 @@ class ConsoleTest {
                 .port(0)
                 .httpPort(0)
                 .data(data)
-                .virtualHosts("/", "other")
+                .virtualHosts("/", "other", "tenant")
                 .ioThreads(2)
                 .addressSettings(
                         AddressOptions.match("orders").maxSizeBytes(20_000).fullPolicy(AddressFullPolicy.BLOCK),
@@ -87,7 +87,7 @@ class ConsoleTest {
                 .role("guest", AdminRole.ADMINISTRATOR)
                 .user("moni", "look")
                 .role("moni", AdminRole.MONITOR)
-                .user("tenant", "look", Set.of("other"))
+                .user("tenant", "look", Set.of("tenant"))
                 .role("tenant", AdminRole.MONITOR)
                 .start();
         ConnectionFactory factory = new ConnectionFactory();
@@ -663,9 +663,8 @@ class ConsoleTest {
             until(CHART_ROWS + ".length > 1");
             assertThat(browser.eval("[...document.querySelectorAll('.chart td')].map(each => each.textContent)")
                     .valueStream().map(JsonNode::asString))
-                    .as("another test may send one message in the tenant's virtual host")
                     .isNotEmpty()
-                    .allMatch(cell -> Double.parseDouble(cell.replace("/s", "")) <= 1);
+                    .allMatch(cell -> Double.parseDouble(cell.replace("/s", "")) == 0);
             go("why");
             awaitText("No episodes in this period.");
         } finally {
