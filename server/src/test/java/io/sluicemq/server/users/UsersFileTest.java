@@ -35,7 +35,7 @@ class UsersFileTest {
 
     @BeforeAll
     static void hash() {
-        password = HashedPassword.of("pencil");
+        password = HashedPassword.ofConfigured("pencil");
     }
 
     @BeforeEach

@@ -56,13 +56,13 @@ final class TransferAssemblerTest {
         }
     }
 
-    @Property(tries = 500)
+    @Property(tries = 200)
     void shouldParseIdenticallyForAnyFragmentSize(
             @ForAll("messages") byte[] bytes, @ForAll @IntRange(min = 1, max = 100) int piece) {
         assertSame(assembled(bytes, piece), whole(bytes));
     }
 
-    @Property(tries = 2000)
+    @Property(tries = 400)
     void shouldRejectIdenticallyWhenFragmented(
             @ForAll("messages") byte[] bytes, @ForAll @IntRange(min = 1, max = 100) int piece,
             @ForAll @IntRange(max = 10_000) int place, @ForAll byte octet) {

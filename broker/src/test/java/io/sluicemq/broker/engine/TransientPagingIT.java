@@ -28,7 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Paging of messages that do not survive a restart. */
 @Timeout(30)
-class TransientPagingTest {
+class TransientPagingIT {
 
     private static final int BUDGET = 1 << 20;
     private static final JournaledTestBroker.Setup SMALL_MEMORY = new JournaledTestBroker.Setup(2).withMemory(BUDGET);

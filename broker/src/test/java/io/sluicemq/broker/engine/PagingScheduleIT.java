@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Compares a queue with little memory against a simple model under random paging, requeues, purges and power failures.
  * Every get must match the model and nothing may leak. A failure is reproducible from its seed.
  */
-class PagingScheduleTest {
+class PagingScheduleIT {
 
     private static final int STEPS = 1200;
 

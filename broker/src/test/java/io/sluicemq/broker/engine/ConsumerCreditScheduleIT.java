@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * messages. No consumer exceeds its credit or receives a message between a drain response and new credit; every drain
  * completes; no consumer with credit starves; each message arrives once. A failure reports its seed.
  */
-class ConsumerCreditScheduleTest {
+class ConsumerCreditScheduleIT {
 
     private static final int STEPS = 300;
 

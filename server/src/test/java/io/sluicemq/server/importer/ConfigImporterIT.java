@@ -12,7 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Parsing, reporting and merging, which all formats share. */
-class ConfigImporterTest extends ImportFixture {
+class ConfigImporterIT extends ImportFixture {
 
     private static final String LIMIT =
             "<address-setting match='a'><max-size-bytes>%s</max-size-bytes></address-setting>";

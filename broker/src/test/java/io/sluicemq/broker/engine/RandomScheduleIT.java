@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Runs random clients on randomly scheduled loops. Each publish must complete once, each message must be accepted once
  * per queue, order must hold without requeues, and nothing may leak. A failure is reproducible from its seed.
  */
-class RandomScheduleTest {
+class RandomScheduleIT {
 
     private static final int CLIENTS = 5;
     private static final int STEPS = 400;

@@ -20,7 +20,7 @@ import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.junit.jupiter.api.Test;
 
 /** Sessions and their windows (1.0 §2.5, §2.7.2, §2.7.8). */
-class Amqp10SessionTest {
+class Amqp10SessionIT {
 
     private final Amqp10BrokerFixture lab = new Amqp10BrokerFixture();
     private final Amqp10TestPeer peer =

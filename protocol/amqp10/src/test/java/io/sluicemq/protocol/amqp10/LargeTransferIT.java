@@ -20,7 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** Memory reservations for large messages, with a 64 MiB message memory limit. */
-class LargeTransferTest {
+class LargeTransferIT {
 
     private static final int MIB = 1 << 20;
     private static final int PART = 60_000;
