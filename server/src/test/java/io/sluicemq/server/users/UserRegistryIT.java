@@ -31,6 +31,9 @@ class UserRegistryIT {
     private static final Peer REMOTE = new Peer("192.0.2.7:50123", false);
     private static final String ACTOR = "the test";
 
+    /** Avoids the cost of hashing where no test logs in. */
+    private static final UserChange NO_PASSWORD = new UserChange(null, null, null);
+
     @TempDir
     private Path dir;
 
@@ -92,7 +95,7 @@ class UserRegistryIT {
 
     @Test
     void shouldKeepPermissionsByVirtualHost() {
-        users.put("ann", password("pencil"), ACTOR);
+        users.put("ann", NO_PASSWORD, ACTOR);
         var patterns = new PermissionPatterns(List.of(), List.of("orders.#"), List.of("regex:^orders"));
         users.grant("ann", "/", patterns, ACTOR);
         assertThat(users.find("ann").orElseThrow().permissions().orElseThrow()).containsEntry("/", patterns);
@@ -110,7 +113,7 @@ class UserRegistryIT {
         assertThatThrownBy(() -> users.put("ann", password("\u0007bell"), ACTOR))
                 .isInstanceOf(UserChangeException.class)
                 .hasMessageNotContaining("bell");
-        users.put("ann", password("pencil"), ACTOR);
+        users.put("ann", NO_PASSWORD, ACTOR);
         assertThatThrownBy(
                 () -> users.grant("ann", "/", new PermissionPatterns(List.of("a..b"), List.of(), List.of()), ACTOR))
                 .isInstanceOf(UserChangeException.class).hasMessageContaining("'a..b' has an empty word");
@@ -149,7 +152,7 @@ class UserRegistryIT {
             assertThatThrownBy(() -> other.users().remove("bob", ACTOR)).isInstanceOfSatisfying(
                     UserChangeException.class,
                     refused -> assertThat(refused.reason()).isEqualTo(UserChangeException.Reason.NOT_CHANGEABLE));
-            other.users().put("ann", password("pencil"), ACTOR);
+            other.users().put("ann", NO_PASSWORD, ACTOR);
             assertThat(other.users().list()).extracting(UserView::name).containsExactly("ann", "bob");
         }
     }

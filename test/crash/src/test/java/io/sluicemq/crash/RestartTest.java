@@ -171,8 +171,15 @@ class RestartTest {
         }
     }
 
+    @Tag("extended")
     @ParameterizedTest
-    @EnumSource(Tear.class)
+    @EnumSource(names = {"LAST_RECORD", "SHORTER_FILE"})
+    void shouldTruncateATornLastRecord(Tear tear) throws Exception {
+        shouldTruncateATornTailAndLogItsLength(tear);
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = "BEGINNING_OF_A_RECORD")
     void shouldTruncateATornTailAndLogItsLength(Tear tear) throws Exception {
         try (KillableBrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 0, 500, 1_000);

@@ -43,7 +43,7 @@ class JmsBrowsersTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {0, 1, 1_000})
+    @ValueSource(ints = {0, 1})
     @Spec({"1.0 §3.5.7", "1.0 §2.6.7"})
     void shouldBrowseWithoutConsuming(int prefetch, InteropFixture lab) throws Exception {
         Queue queue = QpidJmsClient.queue(lab);

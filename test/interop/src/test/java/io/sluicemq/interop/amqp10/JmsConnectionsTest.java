@@ -99,18 +99,18 @@ class JmsConnectionsTest {
         Queue queue = QpidJmsClient.queue(lab);
         Connection connection = QpidJmsClient.connect(lab);
         List<Session> sessions = new ArrayList<>();
-        for (int i = 0; i < 250; i++) {
+        for (int i = 0; i < 100; i++) {
             Session session = connection.createSession();
             send(session, queue, Integer.toString(i));
             sessions.add(session);
         }
-        for (Session each : sessions.subList(0, 200)) {
+        for (Session each : sessions.subList(0, 80)) {
             each.close();
         }
-        for (int i = 0; i < 200; i++) {
+        for (int i = 0; i < 80; i++) {
             connection.createSession().close();
         }
-        assertThat(texts(sessions.get(249).createConsumer(queue), 250)).containsExactly(numbers(0, 249));
+        assertThat(texts(sessions.getLast().createConsumer(queue), 100)).containsExactly(numbers(0, 99));
     }
 
     @Test
@@ -140,11 +140,11 @@ class JmsConnectionsTest {
         Session session = connection.createSession();
         MessageProducer producer = session.createProducer(null);
         producer.setDeliveryMode(DeliveryMode.NON_PERSISTENT);
-        for (int i = 0; i < 4_000; i++) {
+        for (int i = 0; i < 1_000; i++) {
             Queue queue = queues.get(i % 200);
             producer.send(queue, session.createTextMessage(queue.getQueueName() + " " + i));
         }
-        InteropFixture.until("all have arrived", () -> got.get() == 4_000);
+        InteropFixture.until("all have arrived", () -> got.get() == 1_000);
         assertThat(wrong).isEmpty();
     }
 

@@ -255,8 +255,15 @@ class JmsFullAddressTest {
                 .collect(Collectors.toSet());
     }
 
+    @Tag("extended")
     @ParameterizedTest
-    @CsvSource({"1, 200", "2, 200", "1, 10000", "2, 10000"})
+    @CsvSource({"2, 200", "1, 10000"})
+    void shouldEnforceLimitWithTheOtherDeliveryMode(int deliveryMode, int bytes, InteropFixture lab) throws Exception {
+        shouldEnforceLimitAndParkOneMessagePerLink(deliveryMode, bytes, lab);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 200", "2, 10000"})
     @Spec("1.0 §2.6.7")
     void shouldEnforceLimitAndParkOneMessagePerLink(int deliveryMode, int bytes, InteropFixture lab)
             throws Exception {

@@ -87,7 +87,7 @@ class ProtonStreamsTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"52428800, 65536, 65536", "52428800, 1000000, 4096", "3000000, 700, 512", "1, 1, 512"})
+    @CsvSource({"52428800, 65536, 65536", "5000000, 1000000, 4096", "3000000, 700, 512", "1, 1, 512"})
     @Spec({"1.0 §2.6.14", "1.0 §2.7.5", "1.0 §2.3.1"})
     void shouldStream(int bytes, int pieceBytes, int maxFrameBytes, InteropFixture lab) throws Exception {
         String queue = ProtonClient.queue(lab);

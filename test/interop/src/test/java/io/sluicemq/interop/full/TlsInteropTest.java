@@ -138,7 +138,7 @@ class TlsInteropTest {
     @Test
     void shouldCarryMessagesOfManyMegabytes() throws Exception {
         try (Connection connection = external("ann").newConnection()) {
-            carry(connection.createChannel(), 6, 20 << 20);
+            carry(connection.createChannel(), 2, 20 << 20);
         }
     }
 

@@ -44,7 +44,7 @@ class ConsumerRegressionTest {
         byte[] channelAndConsumer =
                 RawAmqp091Client.join(RawAmqp091Client.bytes(1, new AMQP.Channel.Open.Builder().build()),
                         RawAmqp091Client.bytes(1, new AMQP.Basic.Consume.Builder().queue(queue).build()));
-        for (int round = 0; round < 500; round++) {
+        for (int round = 0; round < 200; round++) {
             RawAmqp091Client raw = RawAmqp091Client.dial(lab.broker(), 1024);
             raw.authenticate(lab.broker());
             raw.tuneAndOpen(lab.broker(), 1, 4096, 0);

@@ -6,12 +6,14 @@ import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.interop.qpid.QpidClient;
+import io.sluicemq.security.HashedPassword;
 import io.sluicemq.server.SluiceMQ;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import javax.jms.JMSException;
 import org.apache.qpid.jms.JmsConnectionFactory;
@@ -28,6 +30,9 @@ final class SecuredBroker implements AutoCloseable {
 
     private static final String BY = "the test";
 
+    /** Hashing takes seconds on a busy machine, so all brokers share one result. */
+    private static final String HASH = HashedPassword.of(PASSWORD).exported();
+
     final SluiceMQ broker;
 
     SecuredBroker(Path directory) {
@@ -38,12 +43,16 @@ final class SecuredBroker implements AutoCloseable {
     SecuredBroker(Path directory, String configuration) {
         broker = SluiceMQ.builder().config(file(directory, configuration)).port(0).data(directory.resolve("data"))
                 .virtualHosts("/", "other", "/other").start();
-        users().put(BOSS, new UserChange(Optional.of(PASSWORD), Optional.of(AdminRole.ADMINISTRATOR), null), BY);
-        users().put(ANN, new UserChange(Optional.of(PASSWORD), null, null), BY);
+        users().put(BOSS, user(Optional.of(AdminRole.ADMINISTRATOR)), BY);
+        users().put(ANN, user(Optional.empty()), BY);
         var all = new PermissionPatterns(List.of("#"), List.of("#"), List.of("#"));
         users().grant(BOSS, "/", all, BY);
         users().grant(BOSS, "other", all, BY);
         grant("", "", "");
+    }
+
+    private static UserChange user(Optional<AdminRole> role) {
+        return new UserChange(null, role, null, Map.of(), null, HASH, null);
     }
 
     private static Path file(Path directory, String configuration) {

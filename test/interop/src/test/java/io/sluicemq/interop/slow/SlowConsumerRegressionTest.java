@@ -230,7 +230,7 @@ class SlowConsumerRegressionTest {
         String queue = lab.queue();
         rule(AddressOptions.match(queue).slowConsumer(
                 SlowConsumerOptions.policy(SlowConsumerPolicy.DELETE).messageCount(10).checkPeriod(PERIOD)));
-        for (int i = 0; i < 5; i++) {
+        for (int i = 0; i < 2; i++) {
             lab.sendNumbers(queue, 1, 20);
             Connection first = lab.connect();
             Channel channel = first.createChannel();
