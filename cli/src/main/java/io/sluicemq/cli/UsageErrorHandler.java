@@ -140,7 +140,7 @@ public final class UsageErrorHandler implements IParameterExceptionHandler {
     }
 
     /** {@code a, b or c}. */
-    private static String alternatives(List<String> words) {
+    static String alternatives(List<String> words) {
         return words.size() < 2
                 ? String.join("", words)
                 : String.join(", ", words.subList(0, words.size() - 1)) + " or " + words.getLast();

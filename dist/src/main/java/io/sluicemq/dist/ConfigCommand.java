@@ -1,13 +1,11 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.server.ConfigInspector;
 import java.io.PrintWriter;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code sluicemq config}: inspects a configuration without starting a broker. */
 @Command(
@@ -17,16 +15,7 @@ import picocli.CommandLine.Spec;
         synopsisSubcommandLabel = "COMMAND",
         footer = {"",
             "'sluicemq config COMMAND --help' lists the options of a command; docs/configuration.md has all keys."})
-final class ConfigCommand implements Runnable {
-
-    @Spec
-    private CommandSpec spec;
-
-    @Override
-    public void run() {
-        throw new ParameterException(
-                spec.commandLine(), "missing command: check, explain, show-effective or schema");
-    }
+final class ConfigCommand extends CommandGroup {
 
     private PrintWriter out() {
         return spec.commandLine().getOut();

@@ -1,15 +1,13 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.server.DataDirectoryInspector;
 import io.sluicemq.server.data.DataDirectoryRepair;
 import java.nio.file.Path;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 import picocli.CommandLine.TypeConversionException;
 
 /** {@code sluicemq journal verify}, {@code dump} and {@code repair}: tools for a stopped broker's journal. */
@@ -28,15 +26,7 @@ import picocli.CommandLine.TypeConversionException;
             "",
             "'sluicemq journal COMMAND --help' lists the options of a command; docs/storage.md explains the files."
         })
-final class JournalCommand implements Runnable {
-
-    @Spec
-    private CommandSpec spec;
-
-    @Override
-    public void run() {
-        throw new ParameterException(spec.commandLine(), "missing command: verify, dump or repair");
-    }
+final class JournalCommand extends CommandGroup {
 
     @Command(
             name = "verify",

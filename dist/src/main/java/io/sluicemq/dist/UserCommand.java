@@ -4,6 +4,7 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserLimit;
+import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.text.FileErrorFormatter;
 import io.sluicemq.server.users.UsersFileEditor;
 import java.io.BufferedReader;
@@ -61,16 +62,7 @@ import picocli.CommandLine.Spec.Target;
             "",
             "'sluicemq user COMMAND --help' lists the options of a command; docs/security.md explains permissions."
         })
-final class UserCommand implements Runnable {
-
-    @Spec
-    private CommandSpec spec;
-
-    @Override
-    public void run() {
-        throw new ParameterException(spec.commandLine(),
-                "missing command: add, passwd, alter, list, grant, revoke or remove");
-    }
+final class UserCommand extends CommandGroup {
 
     static final class RoleCandidates implements Iterable<String> {
 

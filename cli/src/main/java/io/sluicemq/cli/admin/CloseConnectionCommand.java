@@ -1,16 +1,15 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.TerminalEscaper;
 import java.util.Map;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code sluicemq close connection}: disconnects a client. */
 @Command(
@@ -18,15 +17,7 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         description = "Close a connection.",
         synopsisSubcommandLabel = "COMMAND")
-public final class CloseConnectionCommand implements Runnable {
-
-    @Spec
-    private CommandSpec spec;
-
-    @Override
-    public void run() {
-        throw new ParameterException(spec.commandLine(), "missing command: connection");
-    }
+public final class CloseConnectionCommand extends CommandGroup {
 
     @Command(
             name = "connection",

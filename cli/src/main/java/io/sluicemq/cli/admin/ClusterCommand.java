@@ -1,5 +1,6 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
@@ -16,7 +17,6 @@ import java.util.function.BiFunction;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import tools.jackson.databind.JsonNode;
@@ -43,16 +43,7 @@ import tools.jackson.databind.JsonNode;
             "  sluicemq cluster init",
             "  sluicemq cluster status"
         })
-public final class ClusterCommand implements Runnable {
-    @Spec
-    private CommandSpec spec;
-
-    @Override
-    public void run() {
-        throw new ParameterException(
-                spec.commandLine(), "missing command: " + String.join(", ", spec.subcommands().keySet()));
-    }
-
+public final class ClusterCommand extends CommandGroup {
     /** Requests the action that has the subcommand's name, and prints the resulting status. */
     abstract static class Action implements Callable<Integer> {
         /** Null if the command line names no node. */

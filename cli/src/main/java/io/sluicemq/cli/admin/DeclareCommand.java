@@ -1,6 +1,7 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.base.option.SpellingSuggester;
+import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
@@ -10,11 +11,8 @@ import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 import tools.jackson.databind.node.ObjectNode;
 
 /** {@code sluicemq declare}: creates queues, exchanges and bindings. */
@@ -31,18 +29,10 @@ import tools.jackson.databind.node.ObjectNode;
             "  sluicemq declare exchange events --type topic",
             "  sluicemq declare binding events orders --key 'orders.#'"
         })
-public final class DeclareCommand implements Runnable {
+public final class DeclareCommand extends CommandGroup {
 
     private static final List<String> TYPES = List.of("direct", "fanout", "topic", "headers");
     private static final String ARGUMENT = "Optional argument; numeric values are sent as numbers. Repeatable.";
-
-    @Spec
-    private CommandSpec spec;
-
-    @Override
-    public void run() {
-        throw new ParameterException(spec.commandLine(), "missing command: queue, exchange, binding or vhost");
-    }
 
     @Command(name = "queue", mixinStandardHelpOptions = true, sortOptions = false,
             description = "Create a queue (durable by default).",

@@ -1,5 +1,6 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
@@ -9,11 +10,8 @@ import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 import tools.jackson.databind.JsonNode;
 
 /** {@code sluicemq delete}: deletes queues, exchanges and bindings. */
@@ -30,15 +28,7 @@ import tools.jackson.databind.JsonNode;
             "  sluicemq delete exchange events --if-unused",
             "  sluicemq delete binding events orders --key 'orders.#'"
         })
-public final class DeleteCommand implements Runnable {
-
-    @Spec
-    private CommandSpec spec;
-
-    @Override
-    public void run() {
-        throw new ParameterException(spec.commandLine(), "missing command: queue, exchange, binding, vhost or limit");
-    }
+public final class DeleteCommand extends CommandGroup {
 
     @Command(name = "queue", mixinStandardHelpOptions = true, sortOptions = false,
             description = "Delete a queue and its messages.",

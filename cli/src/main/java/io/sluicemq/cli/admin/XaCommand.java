@@ -1,5 +1,6 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
@@ -10,10 +11,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 import tools.jackson.databind.JsonNode;
 
 /** {@code sluicemq xa}: lists XA branches and completes them without their transaction manager. */
@@ -32,15 +30,7 @@ import tools.jackson.databind.JsonNode;
             "",
             "  sluicemq xa list"
         })
-public final class XaCommand implements Runnable {
-
-    @Spec
-    private CommandSpec spec;
-
-    @Override
-    public void run() {
-        throw new ParameterException(spec.commandLine(), "missing command: list, commit, rollback or forget");
-    }
+public final class XaCommand extends CommandGroup {
 
     @Command(
             name = "list",
