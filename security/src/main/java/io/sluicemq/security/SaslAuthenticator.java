@@ -60,7 +60,6 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     private final LogRateLimiter refusalLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(1));
     private final LogRateLimiter errorLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private final LongAdder failures = new LongAdder();
-    private final LongAdder delayedLogins = new LongAdder();
     private final LoginThrottle throttle;
     private volatile BiConsumer<String, HashedPassword> rehashListener = (_, _) -> {};
 
@@ -187,7 +186,6 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
                 return CompletableFuture.completedFuture(Optional.empty());
             }
             case DELAY -> {
-                delayedLogins.increment();
                 Executor later = CompletableFuture.delayedExecutor(DELAY_NANOS, TimeUnit.NANOSECONDS);
                 return CompletableFuture.runAsync(() -> {}, later)
                         .thenCompose(waited -> verify(name, password, peer, nowNanos));
@@ -250,10 +248,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             Runnable proceed) {
         switch (throttle.decide(peer, user, loop.nanoTime())) {
             case ALLOW -> proceed.run();
-            case DELAY -> {
-                delayedLogins.increment();
-                loop.schedule(DELAY_NANOS, proceed);
-            }
+            case DELAY -> loop.schedule(DELAY_NANOS, proceed);
             case REJECT -> refused.accept(throttled(user));
         }
     }
@@ -383,11 +378,6 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             }
             return mechanism.evaluate(response);
         }
-    }
-
-    /** Returns the number of logins delayed because of repeated failures for their user name. */
-    public long delayedLogins() {
-        return delayedLogins.sum();
     }
 
     /** Returns the number of failed logins and secret updates. */

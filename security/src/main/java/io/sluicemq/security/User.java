@@ -113,20 +113,12 @@ public final class User {
         return name;
     }
 
-    public boolean isLoopbackOnly() {
-        return loopbackOnly;
-    }
-
     public Optional<AdminRole> role() {
         return role;
     }
 
     public UserAccess access() {
         return access;
-    }
-
-    SnapshotRef<UserAccess> accessRef() {
-        return accessRef;
     }
 
     ConfiguredPassword password() {

@@ -2,14 +2,10 @@ package io.sluicemq.security;
 
 import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.SaslStep;
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.users.AdminRole;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 
 /** An immutable snapshot of all user accounts. */
 public final class UserAccountsSnapshot {
@@ -58,11 +54,6 @@ public final class UserAccountsSnapshot {
 
     public static byte[] newDecoySecret() {
         return DecoyScramKeyGenerator.newSecret();
-    }
-
-    /** Returns the default: user {@code guest} with password {@code guest}, restricted to loopback. */
-    public static UserAccountsSnapshot guestOnly() {
-        return of(List.of(new User("guest", "guest", Optional.of(AdminRole.ADMINISTRATOR), true, UserAccess.ALL)));
     }
 
     /** Returns a copy whose users keep their open sessions, and unchanged passwords their caches, across a reload. */

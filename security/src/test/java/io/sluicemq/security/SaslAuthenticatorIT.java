@@ -374,7 +374,6 @@ class SaslAuthenticatorIT {
             assertThat(result.count).as(password).isOne();
             assertThat(result.principal != null).isEqualTo(password.equals("pässword"));
         }
-        assertThat(strict.delayedLogins()).isEqualTo(2);
     }
 
     @Test
@@ -434,13 +433,6 @@ class SaslAuthenticatorIT {
                         new User("a", "y", Optional.empty(), false, UserAccess.ALL))))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("'a'");
-    }
-
-    @Test
-    void shouldHaveGuestByDefault() {
-        UserAccountsSnapshot only = UserAccountsSnapshot.guestOnly();
-        assertThat(only.size()).isOne();
-        assertThat(only.find("guest").isLoopbackOnly()).isTrue();
     }
 
     // ------------------------------------------------------------------------------------ test support

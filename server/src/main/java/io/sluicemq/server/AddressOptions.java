@@ -18,7 +18,7 @@ import java.util.Optional;
  * Immutable; each method returns a copy. Values are validated when the setting is applied.
  *
  * <pre>{@code
- * AddressSetting.match("orders.#").maxSizeBytes(10 << 20).fullPolicy(AddressFullPolicy.BLOCK)
+ * AddressOptions.match("orders.#").maxSizeBytes(10 << 20).fullPolicy(AddressFullPolicy.BLOCK)
  * }</pre>
  */
 public final class AddressOptions {

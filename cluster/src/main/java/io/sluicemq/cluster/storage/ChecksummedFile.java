@@ -1,8 +1,8 @@
 package io.sluicemq.cluster.storage;
 
+import io.sluicemq.store.disk.DurableFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -30,9 +30,9 @@ final class ChecksummedFile {
     /** Replaces the file atomically and durably. */
     static void write(Path file, byte[] content) throws IOException {
         Path temporary = file.resolveSibling(file.getFileName() + ".tmp");
-        sync(Files.write(temporary, withChecksum(content)));
+        DurableFiles.sync(Files.write(temporary, withChecksum(content)));
         Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
-        sync(file.resolveSibling("."));
+        DurableFiles.sync(file.resolveSibling("."));
     }
 
     static byte[] withChecksum(byte[] content) {
@@ -46,11 +46,5 @@ final class ChecksummedFile {
         var crc = new CRC32C();
         crc.update(bytes, offset, length);
         return (int) crc.getValue();
-    }
-
-    static void sync(Path fileOrDirectory) throws IOException {
-        try (FileChannel channel = FileChannel.open(fileOrDirectory)) {
-            channel.force(true);
-        }
     }
 }

@@ -1,5 +1,6 @@
 package io.sluicemq.cluster.storage;
 
+import io.sluicemq.store.disk.DurableFiles;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -68,7 +69,7 @@ public final class HighWaterMark implements Closeable {
     public synchronized void recordVote(long newTerm, String votedFor) throws IOException {
         if (permits(newTerm, votedFor) && (newTerm != term || votedFor.hashCode() != vote)) {
             // Ratis renames its metadata file without syncing the directory, so a power failure could undo a vote.
-            ChecksummedFile.sync(raftDirectory);
+            DurableFiles.sync(raftDirectory);
             term = newTerm;
             vote = votedFor.hashCode();
             write();

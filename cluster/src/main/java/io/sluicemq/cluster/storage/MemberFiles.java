@@ -3,6 +3,7 @@ package io.sluicemq.cluster.storage;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.store.ThreadWorkerScheduler;
+import io.sluicemq.store.disk.DurableFiles;
 import io.sluicemq.store.disk.FileSystemDisk;
 import io.sluicemq.store.replica.Replica;
 import io.sluicemq.store.replica.ReplicaListener;
@@ -80,10 +81,8 @@ public record MemberFiles(Path data) {
         for (Path directory : List.of(journal(), cluster())) {
             if (!Files.isDirectory(directory)) {
                 Files.createDirectories(directory);
-                if (directory.getFileSystem().supportedFileAttributeViews().contains("posix")) {
-                    Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
-                }
-                ChecksummedFile.sync(data);
+                restrictToOwner(directory);
+                DurableFiles.sync(data);
             }
         }
     }
@@ -103,16 +102,20 @@ public record MemberFiles(Path data) {
             number++;
         }
         Path target = Files.createDirectory(data.resolve("set-aside-" + number));
-        if (target.getFileSystem().supportedFileAttributeViews().contains("posix")) {
-            Files.setPosixFilePermissions(target, PosixFilePermissions.fromString("rwx------"));
-        }
+        restrictToOwner(target);
         for (Path directory : directories) {
             if (Files.exists(directory)) {
                 Files.move(directory, target.resolve(directory.getFileName()));
-                ChecksummedFile.sync(directory.resolveSibling("."));
+                DurableFiles.sync(directory.resolveSibling("."));
             }
         }
         return target;
+    }
+
+    private static void restrictToOwner(Path directory) throws IOException {
+        if (directory.getFileSystem().supportedFileAttributeViews().contains("posix")) {
+            Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
+        }
     }
 
     static void deleteTree(Path root) throws IOException {

@@ -1,5 +1,6 @@
 package io.sluicemq.cluster.storage;
 
+import io.sluicemq.store.disk.DurableFiles;
 import io.sluicemq.store.replica.LogPosition;
 import java.io.IOException;
 import java.io.InputStream;
@@ -53,7 +54,7 @@ public final class RaftDirectory {
         Files.createDirectories(current);
         Path metadata = Files.writeString(current.resolve("raft-meta"), "term=0\nvotedFor=\n");
         for (Path path : List.of(metadata, current, current.resolve(".."), root())) {
-            ChecksummedFile.sync(path);
+            DurableFiles.sync(path);
         }
         ChecksummedFile.write(highWaterFile, HighWaterMark.encode(-1, 0, 0));
         writeMembership(membership);
@@ -70,7 +71,7 @@ public final class RaftDirectory {
     /** Makes the name of the newest segment durable and returns its path. */
     public Path syncNewestSegmentName() throws IOException {
         Path newest = RaftSegmentFile.list(current).getLast().path();
-        ChecksummedFile.sync(current);
+        DurableFiles.sync(current);
         return newest;
     }
 
@@ -95,7 +96,7 @@ public final class RaftDirectory {
         if (membership.index() >= 0) {
             Files.write(configuration, membership.encode());
         }
-        ChecksummedFile.sync(current);
+        DurableFiles.sync(current);
     }
 
     private void verifyVote(HighWaterMark highWater) throws IOException {

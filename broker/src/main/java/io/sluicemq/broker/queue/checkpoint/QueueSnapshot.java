@@ -40,12 +40,6 @@ public final class QueueSnapshot {
     private static final long BEFORE_ALL = -1;
 
     private static final int FAILED_BYTES = Long.BYTES + Integer.BYTES;
-    private static final int HEAD_BYTES = 1 + Long.BYTES + Long.BYTES + Integer.BYTES;
-    private static final int ENTRIES_BYTES = 1 + Long.BYTES + Short.BYTES;
-    private static final int SCHEDULED_BYTES = 1 + Long.BYTES + Integer.BYTES;
-    public static final int MIN_BUFFER_BYTES = Math.max(
-            Math.max(HEAD_BYTES + FAILED_BYTES, ENTRIES_BYTES + IndexBlockCodec.MIN_BYTES),
-            SCHEDULED_BYTES + ScheduledMessage.ENCODED_BYTES);
 
     private static final class PrioritySnapshot {
         private final int number;
@@ -152,7 +146,7 @@ public final class QueueSnapshot {
         }
     }
 
-    /** Writes the next section into a buffer of at least {@link #MIN_BUFFER_BYTES}; returns whether more remain. */
+    /** Writes the next section into a buffer that fits at least one entry; returns whether more remain. */
     public boolean encodeNext(ByteBuffer out) {
         if (!headWritten || failed.hasNext()) {
             encodeHead(out);

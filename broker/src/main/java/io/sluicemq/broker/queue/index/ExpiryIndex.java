@@ -93,9 +93,4 @@ public final class ExpiryIndex {
         }
         return fromOrder == null || fromHeap.expiresAtMillis < fromOrder.expiresAtMillis ? fromHeap : fromOrder;
     }
-
-    /** Includes stale entries. */
-    int heapSize() {
-        return heap == null ? 0 : heap.size();
-    }
 }

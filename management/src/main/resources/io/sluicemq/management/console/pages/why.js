@@ -12,7 +12,7 @@ export const flowLink = each => each.kind === 'virtual host'
     : link('flow', each.kind, each.vhost, each.address === '' ? 'amq.default' : each.address);
 
 /** Returns one list item of advice for each queue that holds the address's messages. */
-export function unblockAdvice(address) {
+function unblockAdvice(address) {
     const holders = address.queues.filter(each => depth(each) > 0).sort((a, b) => depth(b) - depth(a));
     if (holders.length === 0) {
         return [h('li', null, 'No queue holds messages for this address; its capacity is reserved for messages in flight.')];
@@ -56,7 +56,7 @@ function raiseLimitAdvice({waiting, address, kind}) {
 
 const depth = queue => queue.messages_ready + queue.messages_unacknowledged + queue.messages_delayed;
 
-export const addressName = each => each.kind === 'virtual host' ? 'virtual host ' + each.vhost
+const addressName = each => each.kind === 'virtual host' ? 'virtual host ' + each.vhost
     : each.kind + ' ' + exchangeName(each.address);
 
 /** Describes one address that is full or has blocked producers. */
