@@ -1,6 +1,5 @@
 package io.sluicemq.broker.queue;
 
-import io.sluicemq.api.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.checkpoint.RecoveredHolds;
@@ -113,25 +112,11 @@ public final class PreparedMessages {
         });
         Map<Long, Long> branches = recovered.acknowledged();
         for (int level = 0; level < ready.levels() && !branches.isEmpty(); level++) {
-            if (ready.hasPaged(level)) {
-                hide(level, ready.paged(level), branches);
+            for (Map.Entry<Long, Message> each : ready.findRecovered(level, branches::containsKey).entrySet()) {
+                QueueEntry entry = acks.holdRecovered(level, each.getKey(), each.getValue());
+                byBranch.get(branches.get(entry.position)).getFirst().acknowledged.add(entry);
             }
         }
-    }
-
-    private void hide(int level, PagedIndex index, Map<Long, Long> branches) {
-        Map<Long, Message> found = new LinkedHashMap<>();
-        long[] next = {index.firstSequence()}; // a recovered index has no gaps
-        index.forEach((position, _, headerBytes, bodyBytes, _, _) -> {
-            if (branches.containsKey(position)) {
-                found.put(next[0], Message.placeholder(level, headerBytes, bodyBytes));
-            }
-            next[0]++;
-        });
-        found.forEach((sequence, placeholder) -> {
-            QueueEntry entry = acks.holdRecovered(level, sequence, placeholder);
-            byBranch.get(branches.get(entry.position)).getFirst().acknowledged.add(entry);
-        });
     }
 
     /** Reports the records that a checkpoint needs. */

@@ -6,7 +6,6 @@ import io.sluicemq.api.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ExchangeView;
-import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
@@ -113,15 +112,11 @@ final class DefinitionsHttpRoutes {
         return json.put("rabbitmq_definition_format", format);
     }
 
-    private Stream<PolicyDefinition> policies(String host, boolean operator) {
-        return server.provisioning().policies(host).stream().filter(each -> each.operator() == operator);
-    }
-
     private ArrayNode parameters(List<String> hosts) {
         ArrayNode all = ApiJson.array();
         Map<String, Map<String, Long>> limits = server.virtualHostLimits();
         for (String host : hosts) {
-            policies(host, true).forEach(policy -> all.add(parameter(host, OPERATOR_POLICY, policy.name(),
+            PolicyHttpRoutes.policies(server, host, true).forEach(policy -> all.add(parameter(host, OPERATOR_POLICY, policy.name(),
                     PolicyHttpRoutes.json(policy).remove(List.of("vhost", "name")))));
             if (!limits.getOrDefault(host, Map.of()).isEmpty()) {
                 all.add(parameter(host, VHOST_LIMITS, "limits", ApiJson.map(limits.get(host))));
@@ -142,7 +137,7 @@ final class DefinitionsHttpRoutes {
         ArrayNode exchanges = json.putArray("exchanges");
         ArrayNode bindings = json.putArray("bindings");
         for (String host : hosts) {
-            policies(host, false).map(PolicyHttpRoutes::json).forEach(policies::add);
+            PolicyHttpRoutes.policies(server, host, false).map(PolicyHttpRoutes::json).forEach(policies::add);
             Map<String, QueueSpec> queuesByName = broker.queues(host).stream()
                     .filter(queue -> queue.owner().isEmpty())
                     .map(QueueDescriptor::spec)

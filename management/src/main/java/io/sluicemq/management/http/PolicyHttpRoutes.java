@@ -38,17 +38,18 @@ final class PolicyHttpRoutes {
                 HttpRoute.delete(one, writer, "Deletes a policy", this::delete));
     }
 
-    private Stream<PolicyDefinition> of(String host) {
+    static Stream<PolicyDefinition> policies(ServerAdmin server, String host, boolean operator) {
         return server.provisioning().policies(host).stream().filter(each -> each.operator() == operator);
     }
 
     private ApiResponse list(List<String> hosts) {
-        return ApiResponse.of(
-                ApiJson.array().addAll(hosts.stream().flatMap(this::of).map(PolicyHttpRoutes::json).toList()));
+        return ApiResponse.of(ApiJson.array().addAll(
+                hosts.stream().flatMap(host -> policies(server, host, operator)).map(PolicyHttpRoutes::json).toList()));
     }
 
     private Optional<PolicyDefinition> find(ApiRequest call) {
-        return of(call.administeredVirtualHost()).filter(each -> each.name().equals(call.path("name"))).findFirst();
+        return policies(server, call.administeredVirtualHost(), operator)
+                .filter(each -> each.name().equals(call.path("name"))).findFirst();
     }
 
     private PolicyDefinition require(ApiRequest call) {

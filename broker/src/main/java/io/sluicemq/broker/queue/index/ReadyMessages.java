@@ -1,6 +1,10 @@
 package io.sluicemq.broker.queue.index;
 
+import io.sluicemq.api.Message;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.function.LongPredicate;
 
 /**
  * A queue's ready messages by priority level. In each level resident messages precede paged ones. A message keeps its
@@ -208,5 +212,20 @@ public final class ReadyMessages {
             }
         }
         return soonest;
+    }
+
+    /** Returns placeholders, by sequence number, for the selected positions. Call only during recovery. */
+    public Map<Long, Message> findRecovered(int level, LongPredicate positions) {
+        Map<Long, Message> found = new LinkedHashMap<>();
+        if (hasPaged(level)) {
+            long[] sequence = {paged(level).firstSequence()}; // a recovered index has no gaps
+            paged(level).forEach((position, _, headerBytes, bodyBytes, _, _) -> {
+                if (positions.test(position)) {
+                    found.put(sequence[0], Message.placeholder(level, headerBytes, bodyBytes));
+                }
+                sequence[0]++;
+            });
+        }
+        return found;
     }
 }

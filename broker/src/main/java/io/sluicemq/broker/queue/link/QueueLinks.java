@@ -1,6 +1,5 @@
 package io.sluicemq.broker.queue.link;
 
-import io.sluicemq.api.Message;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.base.LoopOwned;
@@ -115,25 +114,10 @@ public final class QueueLinks {
                 .newConsumer(queue, "in-doubt", null, "link");
         holder.end();
         for (int level = 0; level < ready.levels() && !transfers.isEmpty(); level++) {
-            if (ready.hasPaged(level)) {
-                for (Map.Entry<Long, Message> each : findInDoubt(transfers, level).entrySet()) {
-                    dispatcher.deliverPaged(pager.extract(level, each.getKey(), each.getValue()), holder);
-                }
+            for (var each : ready.findRecovered(level, position -> transfers.at(position) != null).entrySet()) {
+                dispatcher.deliverPaged(pager.extract(level, each.getKey(), each.getValue()), holder);
             }
         }
-    }
-
-    /** Returns placeholders by their sequence in the queue, which has no gaps after recovery. */
-    private Map<Long, Message> findInDoubt(RecoveredTransfers transfers, int level) {
-        Map<Long, Message> found = new LinkedHashMap<>();
-        long[] sequence = {ready.paged(level).firstSequence()};
-        ready.paged(level).forEach((position, share, headerBytes, bodyBytes, expires, message) -> {
-            if (transfers.at(position) != null) {
-                found.put(sequence[0], Message.placeholder(level, headerBytes, bodyBytes));
-            }
-            sequence[0]++;
-        });
-        return found;
     }
 
     private void hold(RecoveredTransfers.InDoubt transfer, QueueEntry entry) {
