@@ -14,6 +14,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -122,6 +123,7 @@ final class BrokerSnapshotCache {
     }
 
     VirtualHostTotals totals(ApiRequest call, List<String> hosts) {
+        totals.keySet().retainAll(Set.copyOf(broker.virtualHosts()));
         VirtualHostTotals sum = new VirtualHostTotals();
         for (String host : hosts) {
             var cache = totals.computeIfAbsent(host, _ -> new SingleFlightCache<>(System::nanoTime));
