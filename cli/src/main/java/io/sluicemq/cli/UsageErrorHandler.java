@@ -56,7 +56,7 @@ public final class UsageErrorHandler implements IParameterExceptionHandler {
         }
         return switch (error) {
             case UnmatchedArgumentException unmatched -> unmatched(command, unmatched);
-            case MissingParameterException missing -> missing(command, missing);
+            case MissingParameterException missing -> missing(missing);
             case OverwrittenOptionException twice -> label(twice.getOverwritten()) + " is specified twice";
             case ParameterException _ when error.getArgSpec() != null && error.getValue() != null ->
                 value(error, error.getArgSpec());
@@ -95,7 +95,7 @@ public final class UsageErrorHandler implements IParameterExceptionHandler {
                 : String.join(" ", expected));
     }
 
-    private static String missing(CommandSpec command, MissingParameterException error) {
+    private static String missing(MissingParameterException error) {
         String missing = error.getMissing().stream().map(UsageErrorHandler::label).collect(Collectors.joining(" and "));
         if (missing.isEmpty()) {
             return error.getMessage();

@@ -52,7 +52,7 @@ public final class TrafficHistory {
     private long originNanos;
     private int completed;
     private int replacements;
-    /** A lower bound of the stored weights in this interval, which spares most queues a search. */
+    /** A lower bound of the stored weights in this interval, which avoids a search for most queues. */
     private float lightestWeight;
 
     /** @param totals see {@link TrafficSeries#TrafficSeries} */

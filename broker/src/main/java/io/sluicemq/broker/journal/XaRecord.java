@@ -27,7 +27,7 @@ public sealed interface XaRecord {
 
     /** The order is part of the on-disk format. */
     enum State {
-        /** The branch has no record any more. Messages that queues still hold for it are rolled back. */
+        /** The branch no longer has a record. Messages that queues still hold for it are rolled back. */
         FORGOTTEN,
         PREPARED,
         COMMITTED,

@@ -31,8 +31,8 @@ import java.util.function.BiConsumer;
 import java.util.function.Function;
 
 /**
- * Compares {@link TopologyDeclarations} with a virtual host's topology, and creates what is missing. Built on any thread;
- * {@link #apply} hands it over to the topology's loop.
+ * Compares {@link TopologyDeclarations} with a virtual host's topology, and creates what is missing. Built on any
+ * thread; {@link #apply} hands it over to the topology's loop.
  */
 public final class DeclarationPlan {
 

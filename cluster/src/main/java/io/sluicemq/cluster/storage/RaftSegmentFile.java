@@ -93,7 +93,7 @@ record RaftSegmentFile(Path path, long first, long last) {
         }
     }
 
-    /** Cuts the file after its intact entries and syncs them, since Ratis treats whatever it loads as synced. */
+    /** Truncates the file after its intact entries and syncs them, as Ratis treats all loaded entries as synced. */
     void truncate(Content content) throws IOException {
         if (content.entries().isEmpty()) {
             Files.delete(path);

@@ -13,7 +13,7 @@ import java.util.function.Consumer;
  */
 @LoopOwned
 final class HeldDeliveries {
-    /** One iteration's journaled deliveries, and whatever must stay behind them. */
+    /** One iteration's journaled deliveries, and the tasks that must follow them. */
     private static final class Batch {
         final ArrayDeque<Runnable> tasks = new ArrayDeque<>();
         long sinceNanos;

@@ -361,7 +361,7 @@ public final class SlowConsumerDetector {
             progress.slow = true;
             progress.slowSinceNanos = checkedNanos - periodNanos;
             progress.exceededThresholds = String.join(", ", exceeded);
-            listener.onSlow(event(consumer, lag, exceeded, progress.slowSinceNanos), actionOn(consumer));
+            listener.onSlow(event(consumer, lag, exceeded, progress.slowSinceNanos), action());
         }
         switch (settings.policy()) {
             case DELETE -> disconnect(consumer);
@@ -370,7 +370,7 @@ public final class SlowConsumerDetector {
         }
     }
 
-    private Action actionOn(QueueConsumer consumer) {
+    private Action action() {
         return switch (settings.policy()) {
             case DELETE ->
                 kind == SubscriptionKind.DURABLE && !settings.deletesDurable()
