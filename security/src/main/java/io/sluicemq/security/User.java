@@ -4,11 +4,9 @@ import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.ResourceQuotas;
 import io.sluicemq.api.UserAccess;
 import io.sluicemq.api.UserPrincipal;
-import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.base.SnapshotRef;
-import java.util.Optional;
 
 /** A user account. Immutable except for its live permissions and quotas. No method reveals the password. */
 public final class User {
@@ -19,7 +17,6 @@ public final class User {
     private final ConfiguredPassword password;
     /** Null unless the users file has a password hash. */
     private final HashedPassword stored;
-    private final Optional<AdminRole> role;
     private final boolean loopbackOnly;
     private final UserAccess access;
     /** The permissions seen by open sessions; carried over on reload. */
@@ -29,8 +26,7 @@ public final class User {
     private final UserLimits limits;
 
     private User(
-            String name, ConfiguredPassword password, HashedPassword stored, Optional<AdminRole> role,
-            boolean loopbackOnly,
+            String name, ConfiguredPassword password, HashedPassword stored, boolean loopbackOnly,
             UserAccess access, SnapshotRef<UserAccess> accessRef, ResourceQuotas quotas, UserLimits limits) {
         this.quotas = quotas;
         this.limits = limits;
@@ -38,7 +34,6 @@ public final class User {
         this.preparedName = SaslPrep.prepare(name);
         this.password = password;
         this.stored = stored;
-        this.role = role;
         this.loopbackOnly = loopbackOnly;
         this.access = access;
         this.accessRef = accessRef;
@@ -49,10 +44,9 @@ public final class User {
      *
      * @throws IllegalArgumentException if the name or password is empty or contains NUL (RFC 4616 §2)
      */
-    public User(String name, String password, Optional<AdminRole> role, boolean loopbackOnly, UserAccess access) {
-        this(name, passwordOf(name, password), null, role, loopbackOnly, access, new SnapshotRef<>(access),
-                new ResourceQuotas(),
-                UserLimits.NONE);
+    public User(String name, String password, boolean loopbackOnly, UserAccess access) {
+        this(name, passwordOf(name, password), null, loopbackOnly, access, new SnapshotRef<>(access),
+                new ResourceQuotas(), UserLimits.NONE);
     }
 
     private static ConfiguredPassword passwordOf(String name, String password) {
@@ -73,22 +67,21 @@ public final class User {
 
     /** Creates a user with a hashed password, or with null for certificate login only. */
     public static User stored(
-            String name, HashedPassword password, Optional<AdminRole> role, boolean loopbackOnly, UserAccess access) {
+            String name, HashedPassword password, boolean loopbackOnly, UserAccess access) {
         checkName(name);
-        return new User(name, null, password, role, loopbackOnly, access, new SnapshotRef<>(access),
-                new ResourceQuotas(),
-                UserLimits.NONE);
+        return new User(name, null, password, loopbackOnly, access, new SnapshotRef<>(access),
+                new ResourceQuotas(), UserLimits.NONE);
     }
 
     /** Returns a copy with new limits, which are enforced after {@link UserAccountsSnapshot#apply}. */
     public User withLimits(UserLimits newLimits) {
-        return new User(name, password, stored, role, loopbackOnly, access, accessRef, quotas, newLimits);
+        return new User(name, password, stored, loopbackOnly, access, accessRef, quotas, newLimits);
     }
 
     /** Returns a copy that shares the live state of the user's previous version. */
     User inheritingFrom(User previous) {
         boolean samePassword = stored != null && stored.equals(previous.stored);
-        return new User(name, password, samePassword ? previous.stored : stored, role, loopbackOnly, access,
+        return new User(name, password, samePassword ? previous.stored : stored, loopbackOnly, access,
                 previous.accessRef, previous.quotas, limits);
     }
 
@@ -111,10 +104,6 @@ public final class User {
 
     public String name() {
         return name;
-    }
-
-    public Optional<AdminRole> role() {
-        return role;
     }
 
     public UserAccess access() {

@@ -16,7 +16,6 @@ import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.RejectedExecutionException;
@@ -51,7 +50,7 @@ class HashedPasswordTest {
     }
 
     private static User ann(String password, UserAccess access) {
-        return User.stored("ann", HashedPassword.of(password, FEW_ITERATIONS, FEW_ITERATIONS), Optional.empty(), false,
+        return User.stored("ann", HashedPassword.of(password, FEW_ITERATIONS, FEW_ITERATIONS), false,
                 access);
     }
 
@@ -132,7 +131,7 @@ class HashedPasswordTest {
         hash();
         succeed(UserAccountsSnapshot.of(List.of(User.stored("ann", HashedPassword.parse(
                 users.get().find("ann").storedPassword().sha256(), users.get().find("ann").storedPassword().sha512()),
-                Optional.empty(), false, UserAccess.NONE)), secret()));
+                false, UserAccess.NONE)), secret()));
         assertThat(plain("ann", "pencil").principal().canAccess("/")).isFalse();
         assertThat(slow).isEmpty();
         succeed(UserAccountsSnapshot.of(List.of(ann("pencil", UserAccess.ALL)), secret()));

@@ -20,7 +20,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import javax.security.auth.x500.X500Principal;
 import net.jqwik.api.ForAll;
@@ -42,8 +41,8 @@ class SaslAuthenticatorIT {
 
     private final ManualLoop loop = ManualLoop.single();
     private final SnapshotRef<UserAccountsSnapshot> users = new SnapshotRef<>(UserAccountsSnapshot.of(List.of(
-            new User("guest", "guest", Optional.empty(), true, UserAccess.ALL),
-            new User("jürgen", "pässword", Optional.empty(), false, UserAccess.allIn(Set.of("/", "shop"))))));
+            new User("guest", "guest", true, UserAccess.ALL),
+            new User("jürgen", "pässword", false, UserAccess.allIn(Set.of("/", "shop"))))));
     private final SaslAuthenticator authenticator = new SaslAuthenticator(users, false, NO_THROTTLING);
     private final SaslAuthenticator permissive = new SaslAuthenticator(users, true, NO_THROTTLING);
     private final LogCapture log = new LogCapture();
@@ -127,7 +126,7 @@ class SaslAuthenticatorIT {
         var own = new SaslAuthenticator(
                 new SnapshotRef<>(
                         UserAccountsSnapshot
-                                .of(List.of(new User(name, password, Optional.empty(), false, UserAccess.ALL)))),
+                                .of(List.of(new User(name, password, false, UserAccess.ALL)))),
                 false, NO_THROTTLING);
         assertThat(login(own, "PLAIN", plain("", name, password), REMOTE).principal.name()).isEqualTo(name);
         assertThat(login(own, "AMQPLAIN", table("LOGIN", name, "PASSWORD", password), REMOTE).principal.name())
@@ -155,7 +154,7 @@ class SaslAuthenticatorIT {
     void shouldAcceptMultiKilobytePassword() {
         String token = "t".repeat(6 << 10);
         users.publish(
-                UserAccountsSnapshot.of(List.of(new User("service", token, Optional.empty(), false, UserAccess.ALL))));
+                UserAccountsSnapshot.of(List.of(new User("service", token, false, UserAccess.ALL))));
         assertThat(login("PLAIN", plain("", "service", token), REMOTE).principal.name())
                 .isEqualTo("service");
         assertThat(login("AMQPLAIN", table("LOGIN", "service", "PASSWORD", token), REMOTE).principal.name())
@@ -316,7 +315,7 @@ class SaslAuthenticatorIT {
     @Test
     void shouldUseCurrentUserSnapshot() {
         users.publish(
-                UserAccountsSnapshot.of(List.of(new User("new", "one", Optional.empty(), false, UserAccess.ALL))));
+                UserAccountsSnapshot.of(List.of(new User("new", "one", false, UserAccess.ALL))));
         assertThat(login("PLAIN", plain("", "new", "one"), REMOTE).principal).isNotNull();
         assertRefused(login("PLAIN", plain("", "guest", "guest"), LOCAL), "unknown user");
     }
@@ -337,7 +336,7 @@ class SaslAuthenticatorIT {
     void shouldReturnCurrentAccessOnSecretUpdate() {
         users.publish(
                 UserAccountsSnapshot.of(
-                        List.of(new User("jürgen", "new", Optional.empty(), false, UserAccess.allIn(Set.of("/"))))));
+                        List.of(new User("jürgen", "new", false, UserAccess.allIn(Set.of("/"))))));
         UserPrincipal before = UserPrincipal.named("jürgen", UserAccess.allIn(Set.of("/", "shop")));
         assertThat(renewal(before, "new", REMOTE).principal.canAccess("shop")).isFalse();
     }
@@ -404,7 +403,7 @@ class SaslAuthenticatorIT {
 
     @Test
     void shouldNeverRevealPassword() {
-        var user = new User("name", "secret-word", Optional.empty(), false, UserAccess.ALL);
+        var user = new User("name", "secret-word", false, UserAccess.ALL);
         var told = new ArrayList<String>();
         told.add(user.toString());
         told.add(UserAccountsSnapshot.of(List.of(user)).toString());
@@ -418,19 +417,19 @@ class SaslAuthenticatorIT {
 
     @Test
     void shouldRefuseUsersWhoCouldNeverLogIn() {
-        assertThatThrownBy(() -> new User("", "x", Optional.empty(), false, UserAccess.ALL))
+        assertThatThrownBy(() -> new User("", "x", false, UserAccess.ALL))
                 .isInstanceOf(IllegalArgumentException.class);
-        assertThatThrownBy(() -> new User("a\0b", "x", Optional.empty(), false, UserAccess.ALL))
+        assertThatThrownBy(() -> new User("a\0b", "x", false, UserAccess.ALL))
                 .isInstanceOf(IllegalArgumentException.class);
-        assertThatThrownBy(() -> new User("name", "", Optional.empty(), false, UserAccess.ALL))
+        assertThatThrownBy(() -> new User("name", "", false, UserAccess.ALL))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("'name'");
-        assertThatThrownBy(() -> new User("name", "secret\0word", Optional.empty(), false, UserAccess.ALL))
+        assertThatThrownBy(() -> new User("name", "secret\0word", false, UserAccess.ALL))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageNotContaining("secret");
         assertThatThrownBy(
-                () -> UserAccountsSnapshot.of(List.of(new User("a", "x", Optional.empty(), false, UserAccess.ALL),
-                        new User("a", "y", Optional.empty(), false, UserAccess.ALL))))
+                () -> UserAccountsSnapshot.of(List.of(new User("a", "x", false, UserAccess.ALL),
+                        new User("a", "y", false, UserAccess.ALL))))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("'a'");
     }

@@ -18,7 +18,6 @@ import io.sluicemq.testkit.ManualLoop;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
@@ -39,11 +38,11 @@ class ScramIT {
 
     private final ManualLoop loop = ManualLoop.single();
     private final SnapshotRef<UserAccountsSnapshot> users = new SnapshotRef<>(UserAccountsSnapshot.of(List.of(
-            new User("user", "pencil", Optional.empty(), false, UserAccess.allIn(Set.of("/"))),
-            new User("a,b=c", "x", Optional.empty(), false, UserAccess.ALL),
-            new User("IX", "Ⅳ\u00ad", Optional.empty(), false, UserAccess.ALL),
-            new User("control", "tab\there", Optional.empty(), false, UserAccess.ALL),
-            new User("guest", "guest", Optional.empty(), true, UserAccess.ALL))));
+            new User("user", "pencil", false, UserAccess.allIn(Set.of("/"))),
+            new User("a,b=c", "x", false, UserAccess.ALL),
+            new User("IX", "Ⅳ\u00ad", false, UserAccess.ALL),
+            new User("control", "tab\there", false, UserAccess.ALL),
+            new User("guest", "guest", true, UserAccess.ALL))));
     private final SaslAuthenticator authenticator = new SaslAuthenticator(users, false, NO_THROTTLING);
     private final LogCapture log = new LogCapture();
 
@@ -108,8 +107,8 @@ class ScramIT {
         assertRefused(login("IX", "VI"), "wrong password");
         assertRefused(login("user\u0007", "pencil"), "user name contains prohibited characters");
         assertThatThrownBy(
-                () -> UserAccountsSnapshot.of(List.of(new User("IX", "x", Optional.empty(), false, UserAccess.ALL),
-                        new User("\u2168", "x", Optional.empty(), false, UserAccess.ALL))))
+                () -> UserAccountsSnapshot.of(List.of(new User("IX", "x", false, UserAccess.ALL),
+                        new User("\u2168", "x", false, UserAccess.ALL))))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("SASLprep");
     }
@@ -135,7 +134,7 @@ class ScramIT {
         assertThat(salt("SHA-256", "nobody")).isNotEqualTo(salt("SHA-512", "nobody"));
         String before = salt("SHA-256", "user");
         users.publish(
-                UserAccountsSnapshot.of(List.of(new User("nobody", "now", Optional.empty(), false, UserAccess.ALL))));
+                UserAccountsSnapshot.of(List.of(new User("nobody", "now", false, UserAccess.ALL))));
         assertThat(salt("SHA-256", "user")).isEqualTo(before);
         assertThat(login("nobody", "now").principal.name()).isEqualTo("nobody");
     }

@@ -19,6 +19,5 @@ public record ConnectionView(
         String product,
         String identity,
         long connectedMillis,
-        int loop,
         int consumers,
         ConnectionDetails details) {}

@@ -71,10 +71,10 @@ public final class AddressStateCollector {
         }
     }
 
-    private record QueueSample(Queue queue, int ready, int unsettled, List<ConsumerSample> consumers) {
+    private record QueueSample(Queue queue, List<ConsumerSample> consumers) {
 
         static QueueSample of(Queue queue) {
-            return new QueueSample(queue, queue.ready(), queue.unsettled(), queue.consumers());
+            return new QueueSample(queue, queue.consumers());
         }
     }
 

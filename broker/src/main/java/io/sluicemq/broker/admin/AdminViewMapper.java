@@ -48,8 +48,7 @@ final class AdminViewMapper {
     static QueueDescriptor info(String virtualHost, QueueProxy proxy) {
         Queue queue = proxy.queue();
         return new QueueDescriptor(
-                virtualHost, queue.spec(), queue.owner() == null ? "" : queue.owner().toString(),
-                queue.loop().index());
+                virtualHost, queue.spec(), queue.owner() == null ? "" : queue.owner().toString());
     }
 
     static QueueView view(QueueDescriptor info, Queue queue) {

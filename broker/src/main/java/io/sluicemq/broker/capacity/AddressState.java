@@ -60,20 +60,7 @@ public record AddressState(
     public record QueueState(
             String name, long readyMessages, long delayedMessages, long unsettledMessages,
             SlowConsumerSettings consumerRule,
-            List<ConsumerState> consumers, boolean paused) {
-
-        public QueueState(
-                String name, long readyMessages, long delayedMessages, long unsettledMessages,
-                SlowConsumerSettings consumerRule, List<ConsumerState> consumers) {
-            this(name, readyMessages, delayedMessages, unsettledMessages, consumerRule, consumers, false);
-        }
-
-        public QueueState(
-                String name, long readyMessages, long delayedMessages, long unsettledMessages,
-                List<ConsumerState> consumers) {
-            this(name, readyMessages, delayedMessages, unsettledMessages, null, consumers);
-        }
-    }
+            List<ConsumerState> consumers, boolean paused) {}
 
     /**
      * A consumer of a queue.
@@ -82,12 +69,7 @@ public record AddressState(
      * @param measure null if the queue has no slow-consumer settings
      */
     public record ConsumerState(
-            String connection, String tag, long unsettledMessages, double settledPerSecond, ConsumerLag measure) {
-
-        public ConsumerState(String connection, String tag, long unsettledMessages, double settledPerSecond) {
-            this(connection, tag, unsettledMessages, settledPerSecond, null);
-        }
-    }
+            String connection, String tag, long unsettledMessages, double settledPerSecond, ConsumerLag measure) {}
 
     /**
      * The values compared with the slow-consumer thresholds.

@@ -112,7 +112,7 @@ public final class PreparedMessages {
         });
         Map<Long, Long> branches = recovered.acknowledged();
         for (int level = 0; level < ready.levels() && !branches.isEmpty(); level++) {
-            for (Map.Entry<Long, Message> each : ready.findRecovered(level, branches::containsKey).entrySet()) {
+            for (var each : ready.findRecovered(level, branches::containsKey).entrySet()) {
                 QueueEntry entry = acks.holdRecovered(level, each.getKey(), each.getValue());
                 byBranch.get(branches.get(entry.position)).getFirst().acknowledged.add(entry);
             }

@@ -314,7 +314,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
         try {
             QueueOptions options = QueueOptions.parse(spec, declared.host(), RecoveredQueue.NO_FILTER_YET);
             return new RecoveredQueue(
-                    declared.host(), declared.id(), spec, declared.declaredBy(), options,
+                    declared.host(), declared.id(), spec, declared.declaredBy(),
                     new RecoveredMessages(
                             options.withArguments(spec, settings.policiesOf(declared.host()).argumentsOf(spec))));
         } catch (QueueOptions.InvalidQueueArgumentException e) {

@@ -7,8 +7,7 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.function.Function;
 
 /** A queue as replayed from the journal; {@code declaredBy} is null if the user was not recorded. */
-public record RecoveredQueue(
-        String host, long id, QueueSpec spec, String declaredBy, QueueOptions options, RecoveredMessages messages) {
+public record RecoveredQueue(String host, long id, QueueSpec spec, String declaredBy, RecoveredMessages messages) {
 
     /** Selectors are parsed later, when the queue is created and the parser is available. */
     static final Function<String, MessageFilter> NO_FILTER_YET = text -> null;

@@ -1084,7 +1084,7 @@ public final class ServerSession
                 ? null
                 : new ConnectionView(
                         spec.name(), host.name(), user(), spec.protocol(), spec.product(), clientId,
-                        connectedMillis, context.loop.index(), consumers.size(), spec.listener().details());
+                        connectedMillis, consumers.size(), spec.listener().details());
     }
 
     @Override

@@ -4,7 +4,6 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import tools.jackson.databind.JsonNode;
@@ -46,11 +45,6 @@ public record ApiResponse(
 
     public static ApiResponse of(String contentType, byte[] body) {
         return new ApiResponse(200, contentType, body, Map.of());
-    }
-
-    /** Returns a 200 response with UTF-8 text. */
-    public static ApiResponse of(String contentType, String text) {
-        return of(contentType, text.getBytes(StandardCharsets.UTF_8));
     }
 
     /** Returns a response without a body. */

@@ -51,8 +51,8 @@ public record UserConfig(
     public User toUser() {
         UserAccess access = access().withLink(link).withMonitor(role.isPresent());
         User user = hash == null
-                ? new User(name, password, role, loopbackOnly, access)
-                : User.stored(name, hash, role, loopbackOnly, access);
+                ? new User(name, password, loopbackOnly, access)
+                : User.stored(name, hash, loopbackOnly, access);
         return user.withLimits(limits);
     }
 

@@ -51,7 +51,7 @@ public record StoredUser(
 
     User toUser() {
         return User
-                .stored(name, password, role, loopbackOnly,
+                .stored(name, password, loopbackOnly,
                         new UserAccess(Map.copyOf(permissions), null, link, role.isPresent()))
                 .withLimits(limits);
     }
