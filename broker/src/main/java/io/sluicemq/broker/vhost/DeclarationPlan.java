@@ -56,7 +56,8 @@ public final class DeclarationPlan {
 
     /** @param host null to plan for an empty virtual host, without {@link #apply} */
     public DeclarationPlan(
-            TopologyDeclarations wanted, VirtualHost host, String defaultQueueType, Function<String, MessageFilter> filters) {
+            TopologyDeclarations wanted, VirtualHost host, String defaultQueueType,
+            Function<String, MessageFilter> filters) {
         this.host = host;
         this.hostName = wanted.virtualHost();
         this.existing = host == null ? RoutingTable.withDefaults() : host.table();

@@ -132,8 +132,9 @@ class InboundStreamTest {
         RecordingCallback<Void> blocked = stream.publishes(2);
         assertThat(blocked.done).isFalse();
 
-        AddressPolicy policy = new AddressPolicy(new PolicyDefinition("/", "p", false, "q", "queues", 0, Map.of()), _ -> true,
-                Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
+        AddressPolicy policy =
+                new AddressPolicy(new PolicyDefinition("/", "p", false, "q", "queues", 0, Map.of()), _ -> true,
+                        Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
         broker.engine.addressSettings(new AddressSettings(List.of(), SlowConsumerTopicRules.NONE,
                 Map.of("/", new VirtualHostPolicies(List.of(policy), "classic"))));
         broker.settle();

@@ -116,8 +116,9 @@ final class DefinitionsHttpRoutes {
         ArrayNode all = ApiJson.array();
         Map<String, Map<String, Long>> limits = server.virtualHostLimits();
         for (String host : hosts) {
-            PolicyHttpRoutes.policies(server, host, true).forEach(policy -> all.add(parameter(host, OPERATOR_POLICY, policy.name(),
-                    PolicyHttpRoutes.json(policy).remove(List.of("vhost", "name")))));
+            PolicyHttpRoutes.policies(server, host, true)
+                    .forEach(policy -> all.add(parameter(host, OPERATOR_POLICY, policy.name(),
+                            PolicyHttpRoutes.json(policy).remove(List.of("vhost", "name")))));
             if (!limits.getOrDefault(host, Map.of()).isEmpty()) {
                 all.add(parameter(host, VHOST_LIMITS, "limits", ApiJson.map(limits.get(host))));
             }

@@ -3,9 +3,9 @@ package io.sluicemq.management.http;
 import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.admin.BrokerAdmin;
-import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
@@ -248,7 +248,8 @@ final class DefinitionsImport {
 
     private TopologyDeclarations declarations(ApiRequest item) {
         return topology.computeIfAbsent(
-                host(item), host -> new TopologyDeclarations(host, new ArrayList<>(), new ArrayList<>(), new ArrayList<>()));
+                host(item),
+                host -> new TopologyDeclarations(host, new ArrayList<>(), new ArrayList<>(), new ArrayList<>()));
     }
 
     private void virtualHost(ApiRequest item) {

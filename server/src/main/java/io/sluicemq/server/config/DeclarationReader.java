@@ -41,8 +41,8 @@ import io.sluicemq.api.SubscriptionQueueName;
 import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.TopologyOperations.QueueSpec;
-import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.PolicyDefinition;
+import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
@@ -109,7 +109,8 @@ final class DeclarationReader {
         } catch (IllegalArgumentException e) {
             report(entry.location(), e.getMessage());
         }
-        TopologyDeclarations resources = new TopologyDeclarations(host, exchanges, List.copyOf(queues.values()), bindings);
+        TopologyDeclarations resources =
+                new TopologyDeclarations(host, exchanges, List.copyOf(queues.values()), bindings);
         DeclaredTopology declared = new DeclaredTopology(resources, policies, locations);
         new DeclarationPlan(resources, null, VirtualHostMetadata.CLASSIC, SelectorFilters::parse).rejections()
                 .forEach(rejection -> problems.add(declared.problem(rejection)));
@@ -185,8 +186,9 @@ final class DeclarationReader {
     }
 
     private void policy(ConfigValues item, boolean operator) {
-        PolicyDefinition policy = new PolicyDefinition(host, item.get(POLICY_NAME), operator, item.get(PATTERN), item.get(APPLY_TO),
-                item.get(PRIORITY), item.get(DEFINITION));
+        PolicyDefinition policy =
+                new PolicyDefinition(host, item.get(POLICY_NAME), operator, item.get(PATTERN), item.get(APPLY_TO),
+                        item.get(PRIORITY), item.get(DEFINITION));
         try {
             policies.add(PolicyMapper.map(policy).source());
         } catch (IllegalArgumentException e) {

@@ -1,7 +1,7 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.PolicyDefinition;
+import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.management.http.ApiException;
@@ -13,7 +13,8 @@ import java.util.Map;
  *
  * @param locations the source of each exchange, queue and binding
  */
-public record DeclaredTopology(TopologyDeclarations resources, List<PolicyDefinition> policies, Map<Object, ConfigLocation> locations) {
+public record DeclaredTopology(TopologyDeclarations resources, List<PolicyDefinition> policies,
+        Map<Object, ConfigLocation> locations) {
 
     public ConfigProblem problem(TopologyDeclarations.Rejection rejection) {
         return ConfigProblem.of(locations.get(rejection.spec()), DeclarationConfigKeys.DECLARATIONS.key(),

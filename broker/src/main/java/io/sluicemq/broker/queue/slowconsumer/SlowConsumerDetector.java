@@ -185,7 +185,8 @@ public final class SlowConsumerDetector {
     /** Returns whether a consumer has no work, or receives none through no fault of its own. */
     private boolean isIdle(QueueConsumer consumer) {
         return consumer.unsettled() == 0 && consumer.isWindowOpen()
-                && (ready.size() == 0 || consumer.canTake() || (consumer.isAtLimit() && !consumer.isClientBufferFull()));
+                && (ready.size() == 0 || consumer.canTake()
+                        || (consumer.isAtLimit() && !consumer.isClientBufferFull()));
     }
 
     /** Checks all consumers; called once per period. */
