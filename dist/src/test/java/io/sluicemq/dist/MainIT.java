@@ -143,7 +143,7 @@ class MainIT {
         assertThat(run("journal", "verify")).isEqualTo(2);
         assertThat(err.toString().lines())
                 .containsExactly(
-                        "sluicemq journal: missing command: verify, dump or repair",
+                        "sluicemq journal: missing command: dump, repair or verify",
                         "Run 'sluicemq journal --help' for the commands.",
                         "sluicemq journal verify: DIR is missing",
                         "Run 'sluicemq journal verify --help' for the options.");

@@ -137,7 +137,7 @@ class UsersFileTest {
         file.change(users -> users.with(user("ann")));
         String text = Files.readString(file.path());
         String salt = password.sha256().split(":")[1];
-        Files.writeString(file.path(), text.replace("password-sha-256: \"600000:", "password-sha-256: \"6:"));
+        Files.writeString(file.path(), text.replace("password-sha-256: \"4096:", "password-sha-256: \"6:"));
         ConfigException wrong = catchThrowableOfType(ConfigException.class, file::read);
         assertThat(wrong.problems()).extracting(ConfigProblem::toString)
                 .containsExactly(file.path() + ":7:23: the stored password of user ann is corrupt: expected 4096 to"
