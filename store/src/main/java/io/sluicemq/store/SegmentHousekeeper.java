@@ -21,6 +21,8 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     /** How long a failing allocation for an oversized record keeps the journal full for smaller records. */
     private static final long OVERSIZED_TIMEOUT_NANOS = 10_000_000_000L;
     private static final int ALLOCATE_BYTES = 4 << 20;
+    /** Above this write rate, zero-filling costs more disk bandwidth than the faster syncs save. */
+    private static final double MAX_ZERO_FILL_BYTES_PER_NANO = 16e6 / 1e9;
     private static final String TEMP_SUFFIX = CheckpointFile.TEMP_SUFFIX;
 
     private final Journal journal;
@@ -38,6 +40,9 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     private DiskFile file;
     private String fileName;
     private long allocated;
+    private boolean zeroFill;
+    private long lastAllocationNanos;
+    private long lastAllocationPosition = -1;
     private String noSpareReason;
     private String lowDiskReason;
     private long spareNotBefore;
@@ -126,14 +131,11 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         }
         try {
             if (allocating == null) {
-                begin(spare, Math.max(options.segmentBytes(), wantedBytes));
+                begin(spare, Math.max(options.segmentBytes(), wantedBytes), now);
                 return 0;
             }
             if (allocated < allocating.sizeBytes()) {
-                int bytes = (int) Math.min(ALLOCATE_BYTES, allocating.sizeBytes() - allocated);
-                file.allocateZeros(allocated, bytes);
-                file.sync();
-                allocated += bytes;
+                allocateNextRange();
                 return 0;
             }
             finish();
@@ -149,6 +151,18 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
             discardPartial();
             return retryLater(wantedBytes, now);
         }
+    }
+
+    private void allocateNextRange() throws IOException {
+        long bytes = allocating.sizeBytes() - allocated;
+        if (zeroFill) {
+            bytes = Math.min(ALLOCATE_BYTES, bytes);
+            file.allocateZeros(allocated, bytes);
+            file.sync();
+        } else {
+            file.reserve(allocated, bytes);
+        }
+        allocated += bytes;
     }
 
     private long retryLater(long wantedBytes, long now) {
@@ -194,7 +208,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     }
 
     /** Starts allocating a spare segment, replacing the existing one if it is too small. */
-    private void begin(JournalSegment spare, long bytes) throws IOException {
+    private void begin(JournalSegment spare, long bytes, long now) throws IOException {
         long freedBytes = spare == null ? 0 : spare.sizeBytes();
         if (bytes > compactedBytes && disk.usableBytes() + freedBytes - bytes < options.diskFreeLimitBytes()) {
             throw new DiskFullException("the next segment would reduce free space below disk-free-limit", null);
@@ -213,6 +227,11 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         file = disk.create(fileName);
         allocating = next;
         allocated = 0;
+        long written = journal.written();
+        zeroFill = bytes <= options.segmentBytes() && (lastAllocationPosition < 0
+                || written - lastAllocationPosition < MAX_ZERO_FILL_BYTES_PER_NANO * (now - lastAllocationNanos));
+        lastAllocationPosition = written;
+        lastAllocationNanos = now;
     }
 
     private void finish() throws IOException {

@@ -29,6 +29,14 @@ public interface DiskFile extends Closeable {
     /** Allocates the range on disk and fills it with zeros. */
     void allocateZeros(long offset, long lengthBytes) throws IOException;
 
+    /**
+     * Allocates a range beyond the end of the file, if possible without writing it. The range reads as zeros. Compared
+     * with {@link #allocateZeros}, this saves disk bandwidth, but each sync of the range also updates metadata.
+     */
+    default void reserve(long offset, long lengthBytes) throws IOException {
+        allocateZeros(offset, lengthBytes);
+    }
+
     /** Blocks until all earlier writes are durable. */
     void sync() throws IOException;
 }

@@ -157,7 +157,7 @@ public final class FileSystemDisk implements Disk {
             return total;
         }
 
-        /** Writes real zeros: overwriting them needs no metadata update, which makes syncs several times faster. */
+        /** Writes real zeros: overwriting them needs no metadata update, which makes small syncs faster. */
         @Override
         public void allocateZeros(long offset, long lengthBytes) throws IOException {
             ByteBuffer zeros = ZEROS.duplicate();
@@ -167,6 +167,13 @@ public final class FileSystemDisk implements Disk {
                 int count = zeros.remaining();
                 write(zeros, offset + done);
                 done += count;
+            }
+        }
+
+        @Override
+        public void reserve(long offset, long lengthBytes) throws IOException {
+            if (!NativeFileAllocator.tryAllocate(directory.resolve(name), offset, lengthBytes)) {
+                allocateZeros(offset, lengthBytes); // also reports a full disk
             }
         }
 

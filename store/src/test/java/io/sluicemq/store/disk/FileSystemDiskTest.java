@@ -1,0 +1,41 @@
+package io.sluicemq.store.disk;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.io.TempDir;
+
+class FileSystemDiskTest {
+
+    @TempDir
+    private Path directory;
+
+    @Test
+    void shouldReadAReservedRangeAsZeros() throws IOException {
+        try (DiskFile file = new FileSystemDisk(directory).create("segment")) {
+            file.write(ByteBuffer.wrap(new byte[] {7}), 0);
+            file.reserve(1, 99_999);
+            assertThat(file.sizeBytes()).isEqualTo(100_000);
+        }
+        byte[] expected = new byte[100_000];
+        expected[0] = 7;
+        assertThat(directory.resolve("segment")).hasBinaryContent(expected);
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void shouldAllocateNativelyOrReportFailure() throws IOException {
+        Path file = directory.resolve("segment");
+        assertThat(NativeFileAllocator.tryAllocate(file, 0, 4096)).as("missing file").isFalse();
+        Files.createFile(file);
+        assertThat(NativeFileAllocator.tryAllocate(file, -1, 4096)).as("invalid range").isFalse();
+        assertThat(NativeFileAllocator.tryAllocate(file, 0, 4096)).isTrue();
+        assertThat(file).hasSize(4096);
+    }
+}
