@@ -139,8 +139,8 @@ users:
 #io-threads: 4
 
 # Maximum time an event loop may delay socket reads to batch many small pipelined writes, which saves CPU.
-# Reads are delayed only while throughput does not suffer; latency can rise by up to twice this value. `0s`
-# disables it.
+# Reads are delayed only while the CPU is saturated and throughput does not suffer; latency can rise by up to
+# twice this value. `0s` disables it.
 #max-read-delay: 1ms
 
 # Broker-wide resource limits.

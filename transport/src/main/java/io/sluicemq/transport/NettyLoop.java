@@ -165,7 +165,8 @@ final class NettyLoop implements Loop {
         /** The tasks that were waiting after the last I/O poll and have not run yet; negative until counted. */
         private int earlierTasks;
 
-        BatchingEventLoop(IoEventLoopGroup group, Executor executor, IoHandlerFactory handlers, long maxReadDelay) {
+        BatchingEventLoop(IoEventLoopGroup group, Executor executor, IoHandlerFactory handlers,
+                SocketReadCoalescer coalescer) {
             super(
                     group,
                     executor,
@@ -173,7 +174,7 @@ final class NettyLoop implements Loop {
                     Integer.MAX_VALUE,
                     RejectedExecutionHandlers.reject(),
                     TASK_QUANTUM_MILLIS);
-            coalescer = new SocketReadCoalescer(maxReadDelay, System.nanoTime());
+            this.coalescer = coalescer;
         }
 
         private void endAfterIo() {

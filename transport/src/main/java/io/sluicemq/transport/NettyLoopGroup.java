@@ -159,12 +159,14 @@ public final class NettyLoopGroup implements AutoCloseable {
     private static final class BatchingGroup extends MultiThreadIoEventLoopGroup {
 
         BatchingGroup(int count, ThreadFactory threads, IoHandlerFactory handlers, long maxReadDelay) {
-            super(count, threads, handlers, maxReadDelay);
+            super(count, threads, handlers, maxReadDelay, new CpuLoadMonitor());
         }
 
         @Override
         protected IoEventLoop newChild(Executor executor, IoHandlerFactory handlers, Object... args) {
-            return new NettyLoop.BatchingEventLoop(this, executor, handlers, (Long) args[0]);
+            var cpu = (CpuLoadMonitor) args[1];
+            var coalescer = new SocketReadCoalescer((Long) args[0], cpu::isSaturated, System.nanoTime());
+            return new NettyLoop.BatchingEventLoop(this, executor, handlers, coalescer);
         }
     }
 }

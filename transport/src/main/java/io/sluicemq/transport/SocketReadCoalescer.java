@@ -1,6 +1,7 @@
 package io.sluicemq.transport;
 
 import io.sluicemq.base.LoopOwned;
+import java.util.function.BooleanSupplier;
 
 /**
  * Decides how long an event loop sleeps before polling its sockets, so that many small writes from a client are read,
@@ -9,7 +10,8 @@ import io.sluicemq.base.LoopOwned;
  * <p>A delay would slow down clients that wait for each response. The coalescer therefore measures the command rate
  * without delays, probes with delays if clients are pipelining, and keeps them only if the rate holds and each delay
  * batches several commands per client. It measures again after one second or when the rate drops. Failed probes back
- * off exponentially. A delay never exceeds the configured maximum.
+ * off exponentially. A delay never exceeds the configured maximum. While the machine has idle CPU time, delays would
+ * only add latency, so the coalescer does not probe.
  */
 @LoopOwned
 final class SocketReadCoalescer {
@@ -51,6 +53,7 @@ final class SocketReadCoalescer {
     }
 
     private final long maxDelay;
+    private final BooleanSupplier cpuSaturated;
     private State state = State.MEASURING;
     private long notBefore;
     private long backoff = MIN_BACKOFF_NANOS;
@@ -72,9 +75,10 @@ final class SocketReadCoalescer {
     /** Identifies the baseline sample or delay within which each client is counted once in {@link #peers}. */
     private int period;
 
-    /** Both arguments are in nanoseconds. A maximum of 0 disables delays; {@code now} must be monotonic. */
-    SocketReadCoalescer(long maxDelay, long now) {
+    /** Times are in nanoseconds. A maximum of 0 disables delays; {@code now} must be monotonic. */
+    SocketReadCoalescer(long maxDelay, BooleanSupplier cpuSaturated, long now) {
         this.maxDelay = maxDelay;
+        this.cpuSaturated = cpuSaturated;
         this.since = now;
         this.notBefore = now;
     }
@@ -126,7 +130,7 @@ final class SocketReadCoalescer {
         boolean busy = peers > 0 && commands > 0
                 && (double) reads * MILLISECOND >= (double) MIN_COMMANDS_PER_PEER * peers * elapsed
                 && commands < MAX_COMMANDS_PER_READ * reads;
-        if (busy && now - notBefore >= 0) {
+        if (busy && now - notBefore >= 0 && cpuSaturated.getAsBoolean()) {
             baselineRate = (double) commands / elapsed;
             delay = delayFor(baselineRate, maxDelay);
             state = State.PROBING;

@@ -632,7 +632,7 @@ class NettyConnectionTest {
             channel.pipeline()
                     .addLast(new NettyConnection(
                             loop,
-                            new SocketReadCoalescer(0, 0),
+                            new SocketReadCoalescer(0, () -> true, 0),
                             channel,
                             null,
                             List.of(new StubProtocol("ECHO", sessions)),

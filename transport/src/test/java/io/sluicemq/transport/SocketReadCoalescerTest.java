@@ -132,10 +132,11 @@ class SocketReadCoalescerTest {
         long commands;
         private long iterations;
         long maxDelay;
+        boolean cpuSaturated = true;
 
         Run(long limit, Peer... peers) {
             this.peers = peers;
-            coalescer = new SocketReadCoalescer(limit, 0);
+            coalescer = new SocketReadCoalescer(limit, () -> cpuSaturated, 0);
             seen = new int[peers.length];
         }
 
@@ -164,6 +165,26 @@ class SocketReadCoalescerTest {
             }
             return this;
         }
+    }
+
+    @Test
+    void shouldDelayOnlyWhileTheCpuIsSaturated() {
+        Run run = new Run(MILLISECOND, new PipeliningPeer(5));
+        run.cpuSaturated = false;
+        assertThat(run.until(SECOND).delayed).isZero();
+        run.cpuSaturated = true;
+        assertThat(run.until(2 * SECOND).delayed).isPositive();
+        run.cpuSaturated = false;
+        assertThat(run.until(4 * SECOND).until(5 * SECOND).delayed).isZero();
+    }
+
+    @Test
+    void shouldStaySaturatedWhenDelaysLowerTheLoad() {
+        assertThat(CpuLoadMonitor.isSaturated(0.7, false)).isFalse();
+        assertThat(CpuLoadMonitor.isSaturated(0.9, false)).isTrue();
+        assertThat(CpuLoadMonitor.isSaturated(0.7, true)).isTrue();
+        assertThat(CpuLoadMonitor.isSaturated(0.5, true)).isFalse();
+        assertThat(CpuLoadMonitor.isSaturated(-1, false)).as("unknown load").isTrue();
     }
 
     @Test
@@ -239,7 +260,7 @@ class SocketReadCoalescerTest {
 
     @Test
     void shouldNotDelayForReadsWithoutCommands() {
-        SocketReadCoalescer coalescer = new SocketReadCoalescer(MILLISECOND, 0);
+        SocketReadCoalescer coalescer = new SocketReadCoalescer(MILLISECOND, () -> true, 0);
         int seen = 0;
         long delayed = 0;
         for (long now = 0; now < SECOND; now += MILLISECOND / 10) {
@@ -251,7 +272,7 @@ class SocketReadCoalescerTest {
 
     @Test
     void shouldNotDelayForABurstAfterALongIdleTime() {
-        SocketReadCoalescer coalescer = new SocketReadCoalescer(MILLISECOND, 0);
+        SocketReadCoalescer coalescer = new SocketReadCoalescer(MILLISECOND, () -> true, 0);
         long week = 7 * 24 * 3_600 * SECOND;
         coalescer.nextDelayNanos(MILLISECOND * 8);
         for (int peer = 0; peer < 3_000; peer++) {

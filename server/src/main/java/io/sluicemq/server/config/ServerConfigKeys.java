@@ -36,8 +36,8 @@ public final class ServerConfigKeys {
             "max-read-delay",
             OptionType.DURATION,
             "Maximum time an event loop may delay socket reads to batch many small pipelined writes, which saves CPU."
-                    + " Reads are delayed only while throughput does not suffer; latency can rise by up to twice this"
-                    + " value. `0s` disables it.")
+                    + " Reads are delayed only while the CPU is saturated and throughput does not suffer; latency can rise"
+                    + " by up to twice this value. `0s` disables it.")
             .between(Duration.ZERO, Duration.ofMillis(100))
             .defaultsTo(Duration.ofMillis(1));
 

@@ -1,0 +1,45 @@
+package io.sluicemq.transport;
+
+import com.sun.management.OperatingSystemMXBean;
+import java.lang.management.ManagementFactory;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/**
+ * Reports whether the machine, or the broker's container, is short of CPU time. The load is sampled on demand and off
+ * the event loops, because sampling reads files. Thread-safe.
+ */
+final class CpuLoadMonitor {
+
+    /** Linux accounts CPU time in ticks of 10 ms, so shorter samples are too coarse. */
+    private static final long SAMPLE_NANOS = 250_000_000;
+
+    private static final double HIGH_WATERMARK = 0.85;
+
+    /** Lower, because read coalescing reduces the load that enabled it. */
+    private static final double LOW_WATERMARK = 0.6;
+
+    private final AtomicBoolean sampling = new AtomicBoolean();
+    private volatile long sampledAt = System.nanoTime() - SAMPLE_NANOS;
+    private volatile boolean saturated;
+
+    /** Returns the result of the latest sample, and requests a new one if it is outdated. Never blocks. */
+    boolean isSaturated() {
+        if (System.nanoTime() - sampledAt >= SAMPLE_NANOS && sampling.compareAndSet(false, true)) {
+            CompletableFuture.runAsync(this::sample);
+        }
+        return saturated;
+    }
+
+    /** @param load from 0 to 1, or negative if the platform does not report it */
+    static boolean isSaturated(double load, boolean wasSaturated) {
+        return load < 0 || load >= (wasSaturated ? LOW_WATERMARK : HIGH_WATERMARK);
+    }
+
+    private void sample() {
+        double load = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class).getCpuLoad();
+        saturated = isSaturated(load, saturated);
+        sampledAt = System.nanoTime();
+        sampling.set(false);
+    }
+}
