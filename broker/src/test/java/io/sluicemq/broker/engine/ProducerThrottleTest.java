@@ -105,6 +105,28 @@ class ProducerThrottleTest {
     }
 
     @Test
+    void shouldMeasureConsumersOfLargeMessagesInBytes() {
+        publisher.declares("q", Map.of());
+        TestConsumer consumer = taker.consumes("q", 1);
+        publishLarge(100);
+        pass(20);
+        assertThat(calls).as("the consumer took nothing").containsExactly(true, false);
+        pass(110);
+        publishLarge(1);
+        accept(consumer, 2);
+        pass(30);
+        assertThat(calls).as("512 KiB in 20 ms is fast, whatever the backlog").containsExactly(true, false, true);
+    }
+
+    private void publishLarge(int messages) {
+        publisher.does(() -> {
+            for (int i = 0; i < messages; i++) {
+                publisher.client.publish(message("", "q", "m".repeat(256 << 10)), null, producer);
+            }
+        });
+    }
+
+    @Test
     void shouldBackOffWhenConsumersFallBehind() {
         publisher.declares("q", Map.of());
         TestConsumer consumer = taker.consumes("q", 100);

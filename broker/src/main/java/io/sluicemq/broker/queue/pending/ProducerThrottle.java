@@ -13,8 +13,8 @@ import java.util.concurrent.TimeUnit;
  * Throttling starts above the high watermark and ends at the low watermark, when the last consumer or the queue is
  * removed, or by timer. A burst of up to {@value #HIGH_MESSAGES} messages is never throttled.
  *
- * <p>Consumers are fast if they take an eighth of the high watermark in 20 ms (about 13,000 messages per second) and
- * keep that rate. Otherwise throttling backs off exponentially from 100 ms to 10 s, so a producer with slow consumers
+ * <p>Consumers are fast if they take an eighth of the high watermark in 20 ms (13,000 messages or 13 MB per second)
+ * and keep that rate. Otherwise throttling backs off exponentially from 100 ms to 10 s, so a producer with slow consumers
  * soon loses only 20 ms every 10 s.
  */
 @LoopOwned
@@ -71,7 +71,7 @@ public final class ProducerThrottle {
             dequeued = 0;
             sinceNanos = loop.nanoTime();
             throttle(producer);
-            timer = loop.schedule(FIRST_CHECK_NANOS, () -> firstCheck(readyMessages));
+            timer = loop.schedule(FIRST_CHECK_NANOS, () -> firstCheck(readyMessages, readyBytes));
         }
     }
 
@@ -91,9 +91,10 @@ public final class ProducerThrottle {
         }
     }
 
-    private void firstCheck(int readyAtStart) {
-        // A long queue need not drain faster than one at the high watermark.
-        int needed = Math.min(readyAtStart, HIGH_MESSAGES) / 8;
+    private void firstCheck(int readyMessages, long readyBytes) {
+        // A long queue need not drain faster than one at the high watermark, which large messages reach sooner.
+        long atWatermark = Math.min(HIGH_MESSAGES, HIGH_BYTES * readyMessages / Math.max(1, readyBytes));
+        long needed = Math.max(1, atWatermark / 8);
         if (dequeued < needed) {
             abandonThrottling();
         } else {
