@@ -28,14 +28,23 @@ import picocli.CommandLine.Spec;
         })
 final class ServeCommand implements Callable<Integer> {
 
+    private static final Thread PRELOAD =
+            Thread.ofPlatform().name("sluicemq-preload").daemon().unstarted(StandaloneServer::preload);
+
     @Spec
     private CommandSpec spec;
 
     @Mixin
     private ConfigOptionsMixin selection;
 
+    /** Overlaps the broker's class initialization with that of picocli, which the AOT cache cannot hold. */
+    static void startPreloading() {
+        PRELOAD.start();
+    }
+
     @Override
-    public Integer call() {
+    public Integer call() throws InterruptedException {
+        PRELOAD.join();
         return StandaloneServer.run(
                 selection.options(),
                 spec.commandLine().getOut(),

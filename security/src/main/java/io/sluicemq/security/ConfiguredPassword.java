@@ -20,6 +20,16 @@ final class ConfiguredPassword {
     /** Derives SCRAM salts from user names, so that they are stable across reloads. */
     private static final DecoyScramKeyGenerator SALTS = new DecoyScramKeyGenerator(null, false);
 
+    private static final String GUEST = "guest";
+
+    /** The keys of the default account, whose password is public. Deriving them takes a fifth of the startup time. */
+    private static final Map<ScramHash, String> GUEST_KEYS = Map.of(
+            ScramHash.SHA_512, "4096:WZuP2hGxeePofV3OMf8jSg=="
+                    + ":P5vf3QCMsyF3kcrS0pcN4YaZ6SCMUCpS39HLakHc21wzUs5qyps3Zx/s7cegGffvVjp2RcZljDDGGT6ttj/RRw=="
+                    + ":Uztwm7QVcb0+jk1IXlqOh7jWGBWM2i4eCkcwQL3LsA+vfPFdHG20GzVwsCxk1lXloTBejTqX7vEclpf3MINgyw==",
+            ScramHash.SHA_256, "4096:N5JhHmXaX5y42D+VYMllNA=="
+                    + ":K9zIt0AHALdbRy2fV17tzBMLOFB4ho4PykIYTqPw83M=:xf7MJjCSeHY2TiYrTi0mieu39Otpy6Nh2NnpK0mkKwk=");
+
     private final byte[] salt = new byte[SALT_BYTES];
     private final byte[] digest;
     /** Empty if SASLprep rejects the name or the password. */
@@ -31,7 +41,9 @@ final class ConfiguredPassword {
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
         digest = digest(bytes, 0, bytes.length);
         String prepared = SaslPrep.prepare(text);
-        if (preparedName != null && prepared != null) {
+        if (GUEST.equals(preparedName) && GUEST.equals(prepared)) {
+            GUEST_KEYS.forEach((hash, keys) -> scramKeys.put(hash, ScramKeys.parse(hash, keys)));
+        } else if (preparedName != null && prepared != null) {
             for (ScramHash hash : ScramHash.values()) {
                 scramKeys.put(hash, ScramKeys.of(
                         hash, prepared, ScramKeys.MIN_ITERATIONS, SALTS.keys(hash, preparedName).salt()));

@@ -6,6 +6,8 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.ServerConfig;
+import io.sluicemq.server.config.ServerConfigKeys;
+import io.sluicemq.transport.SocketIoBackend;
 import java.io.PrintWriter;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
@@ -47,6 +49,16 @@ public final class StandaloneServer {
     }
 
     /**
+     * Initializes logging, the configuration keys and the socket library, so that a command can parse its arguments on
+     * another thread meanwhile. To avoid a class initialization deadlock, use no other class of the broker until this
+     * method returns.
+     */
+    public static void preload() {
+        ServerConfigKeys.DATA.key();
+        SocketIoBackend.preferred();
+    }
+
+    /**
      * Runs a broker. Returns only if startup or the journal fails.
      *
      * @param out receives the ready line
@@ -82,6 +94,7 @@ public final class StandaloneServer {
                         broker.users().list().stream().map(UserView::name).toList()));
         out.println(readyLine(broker, ManagementFactory.getRuntimeMXBean().getUptime()));
         out.flush();
+        HeapTrimmer.install();
         return awaitFailure(broker, config.limits().messageMemory());
     }
 

@@ -1,6 +1,5 @@
 package io.sluicemq.base.option;
 
-import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
@@ -341,11 +340,11 @@ public final class OptionType<T> {
     }
 
     private static Double parseDecimal(String text) throws InvalidOptionValueException {
-        try {
-            return new BigDecimal(text).doubleValue();
-        } catch (NumberFormatException e) {
+        // Double.valueOf alone would also accept NaN, hexadecimal numbers and suffixes.
+        if (!text.matches("[+-]?(\\d+\\.?\\d*|\\.\\d+)([eE][+-]?\\d{1,9})?")) {
             throw invalid();
         }
+        return Double.valueOf(text);
     }
 
     private static Long parseLong(String text) throws InvalidOptionValueException {

@@ -24,10 +24,9 @@ import tools.jackson.databind.json.JsonMapper;
 final class ArgumentTables {
 
     private static final String EXPECTED = "a map of names to text, numbers, booleans, lists or maps";
-    private static final JsonMapper JSON = JsonMapper.builder().build();
 
     static final OptionType<Map<String, Object>> TYPE =
-            OptionType.table(EXPECTED, ArgumentTables::parse, JSON::writeValueAsString);
+            OptionType.table(EXPECTED, ArgumentTables::parse, table -> JsonMapper.shared().writeValueAsString(table));
 
     /** YAML aliases can nest endlessly and multiply a table's size. */
     private static final int MAX_DEPTH = 16;
