@@ -67,7 +67,9 @@ final class AotCacheCommand implements Callable<Integer> {
 
     private int create(Path jar, Path temp, Path cache, Path dir) throws IOException, InterruptedException {
         Path log = dir.resolve("log");
-        Process process = new ProcessBuilder(command(jar, temp, dir)).redirectError(log.toFile()).start();
+        ProcessBuilder builder = new ProcessBuilder(command(jar, temp, dir)).redirectError(log.toFile());
+        builder.environment().keySet().removeIf(name -> name.startsWith("SLUICEMQ__")); // the real broker's settings
+        Process process = builder.start();
         try (BufferedReader out = process.inputReader()) {
             String ready = out.readLine();
             process.toHandle().destroy();

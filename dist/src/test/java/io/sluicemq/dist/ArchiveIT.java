@@ -175,6 +175,21 @@ class ArchiveIT {
     }
 
     @Test
+    void shouldMinimizeTheHeapOnlyIfTheUserDoesNotSizeIt() throws Exception {
+        assertThat(serveFlags("")).contains("-XX:GCTimeRatio=0", "-XX:+ExplicitGCInvokesConcurrent");
+        assertThat(serveFlags("-Xmx32m")).contains("-XX:MaxHeapSize=33554432").doesNotContain("-XX:GCTimeRatio=0");
+    }
+
+    private static String serveFlags(String options) throws Exception {
+        Map<String, String> environment =
+                Map.of("JAVA_HOME", JAVA, "JAVA_OPTS", options + " -XX:+PrintCommandLineFlags --dry-run");
+        ScriptRunner.Result result = ScriptRunner.run(elsewhere, environment, script(), "serve");
+        assertThat(result.err()).isEmpty();
+        assertThat(result.exitCode()).isZero();
+        return result.out().getFirst();
+    }
+
+    @Test
     void shouldExitWithTwoForInvalidOption() throws Exception {
         ScriptRunner.Result result =
                 ScriptRunner.run(elsewhere, Map.of("JAVA_HOME", JAVA), script(), "bench", "--nonsense");
