@@ -32,6 +32,10 @@ public final class StoredMessageCodec {
     private static final int MAX_ITEMS = 0xFFFF;
     private static final int ABSENT = -1;
 
+    // The flags of a dead-letter event.
+    private static final int SENDER_SUPPLIED = 1;
+    private static final int DESCRIBED = 2;
+
     private final Map<String, MessageFormat> formats = new HashMap<>();
 
     public StoredMessageCodec(List<MessageFormat> known) {
@@ -77,7 +81,10 @@ public final class StoredMessageCodec {
             write(out, death.exchange());
             write(out, death.routingKeys());
             write(out, death.originalExpiration());
-            out.octet(death.senderSupplied() ? 1 : 0);
+            out.octet((death.senderSupplied() ? SENDER_SUPPLIED : 0) | (death.description() == null ? 0 : DESCRIBED));
+            if (death.description() != null) {
+                write(out, death.description());
+            }
         }
     }
 
@@ -128,10 +135,16 @@ public final class StoredMessageCodec {
 
     private static List<DeadLetterEvent> deaths(ByteBuffer in) {
         DeadLetterEvent[] deaths = new DeadLetterEvent[count(in, MAX_ITEMS)];
-        Arrays.setAll(deaths, i -> new DeadLetterEvent(
-                text(in, MAX_ITEMS), DeadLetterEvent.Reason.valueOf(text(in, MAX_NAME_BYTES)), in.getLong(),
-                in.getLong(), text(in, MAX_ITEMS), texts(in, MAX_ITEMS, MAX_ITEMS), optionalText(in), in.get() != 0));
+        Arrays.setAll(deaths, _ -> death(in));
         return List.of(deaths);
+    }
+
+    private static DeadLetterEvent death(ByteBuffer in) {
+        DeadLetterEvent death = new DeadLetterEvent(
+                text(in, MAX_ITEMS), DeadLetterEvent.Reason.valueOf(text(in, MAX_NAME_BYTES)), in.getLong(),
+                in.getLong(), text(in, MAX_ITEMS), texts(in, MAX_ITEMS, MAX_ITEMS), optionalText(in),
+                (in.mark().get() & SENDER_SUPPLIED) != 0);
+        return (in.reset().get() & DESCRIBED) == 0 ? death : death.withDescription(text(in, in.remaining()));
     }
 
     private static List<String> texts(ByteBuffer in, int maxItems, int maxBytes) {

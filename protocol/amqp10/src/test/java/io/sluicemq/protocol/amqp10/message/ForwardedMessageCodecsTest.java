@@ -13,8 +13,10 @@ import org.junit.jupiter.api.Test;
 class ForwardedMessageCodecsTest {
 
     private static final List<String> PATH = List.of("a:/", "b:x,y");
-    private static final List<DeadLetterEvent> DEATHS =
-            List.of(new DeadLetterEvent("q", DeadLetterEvent.Reason.EXPIRED, 2, 3, "e", List.of("k"), null));
+    private static final List<DeadLetterEvent> DEATHS = List.of(
+            new DeadLetterEvent("q", DeadLetterEvent.Reason.EXPIRED, 2, 3, "e", List.of("k"), null),
+            new DeadLetterEvent("r", DeadLetterEvent.Reason.REJECTED, 1, 4, "", List.of(), null)
+                    .withDescription("the queue is full"));
 
     private final StoredMessageCodec codec = new StoredMessageCodec(List.of(Amqp10MessageFormat.INSTANCE));
     private final Amqp10MessageEncoder encoder = new Amqp10MessageEncoder();
