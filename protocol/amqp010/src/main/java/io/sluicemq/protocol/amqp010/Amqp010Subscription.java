@@ -30,6 +30,9 @@ final class Amqp010Subscription extends CreditedConsumer {
     private long usedMessages;
     private long usedBytes;
 
+    /** With accept-mode none, Qpid JMS also sends message.stop when its buffer is full. */
+    private boolean stoppedWhileFull;
+
     /** The next delivery, if its size has been computed. */
     private @Nullable Delivery measured;
 
@@ -57,10 +60,9 @@ final class Amqp010Subscription extends CreditedConsumer {
         return requiresAccept;
     }
 
-    /** With accept-mode none, Qpid JMS also sends message.stop when its buffer is full. */
     @Override
     protected boolean hasUnprocessedDeliveries() {
-        return windowMode && usedMessages > 0 && (!requiresAccept || Math.min(windowMessages, windowBytes) > 0);
+        return windowMode && usedMessages > 0 && (stoppedWhileFull || Math.min(windowMessages, windowBytes) > 0);
     }
 
     /** Sets the flow mode; returns false if that would change it while there is credit. */
@@ -76,6 +78,7 @@ final class Amqp010Subscription extends CreditedConsumer {
     }
 
     void flow(boolean inBytes, long value) {
+        stoppedWhileFull = false;
         long amount = value == UNLIMITED_ON_WIRE ? UNLIMITED : value;
         long messages = inBytes ? 0 : amount;
         long bytes = inBytes ? amount : 0;
@@ -90,6 +93,7 @@ final class Amqp010Subscription extends CreditedConsumer {
 
     /** Clears the credit, and runs {@code done} when the unsent deliveries are back in the queue. */
     void stop(Runnable done) {
+        stoppedWhileFull |= !requiresAccept && windowMessages > 0 && usedMessages >= windowMessages;
         clearCredit();
         recall(done);
     }

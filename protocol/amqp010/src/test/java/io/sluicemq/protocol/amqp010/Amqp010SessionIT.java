@@ -12,6 +12,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The session, message and flow-control rules that the Qpid JMS client does not exercise. */
 class Amqp010SessionIT {
@@ -52,6 +54,31 @@ class Amqp010SessionIT {
         assertThat(broker.counters().unsettledMessages()).isZero();
         consumer.drop();
         assertThat(producer.consume("q")).containsExactly("3");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "1, 3, false, false, 1",
+        "1, 3, true, false, 1",
+        "1, 3, true, true, 1",
+        "1, 500, true, false, 0",
+        "0, 3, true, false, 0",
+        "0, 3, true, true, 1"
+    })
+    void shouldTellAFullWindowFromAStoppedConsumer(
+            int acceptMode, int window, boolean stops, boolean resumes, int slowConsumers) {
+        consumer.send(StructType.MESSAGE_SUBSCRIBE.builder().set("queue", "q").set("accept-mode", acceptMode));
+        consumer.flow("", window, WirePeer.UNLIMITED);
+        assertThat(consumer.bodies()).hasSize(3);
+        if (stops) {
+            consumer.send(StructType.MESSAGE_STOP.builder().set("destination", ""));
+        }
+        if (resumes) {
+            consumer.flow("", window, WirePeer.UNLIMITED);
+        }
+        List.of("4", "5", "6").forEach(body -> producer.publish("", "q", true, body));
+
+        assertThat(broker.detectSlowConsumers()).isEqualTo(slowConsumers);
     }
 
     @Test

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp010;
 import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.Protocol;
 import io.sluicemq.api.SaslExchange;
 import io.sluicemq.api.SaslStep;
@@ -11,6 +12,8 @@ import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.capacity.SlowConsumerPolicy;
+import io.sluicemq.broker.capacity.SlowConsumerSettings;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.metrics.BrokerCounters;
@@ -92,6 +95,19 @@ final class HeldStoreBroker implements Authenticator {
         peer.open(clientProperties);
         peer.attach("session-" + connections, 0);
         return peer;
+    }
+
+    /** Returns the number of consumers that are slow, with any backlog, over a few check periods. */
+    long detectSlowConsumers() {
+        long none = SlowConsumerSettings.NONE;
+        long period = Duration.ofSeconds(1).toNanos();
+        engine.addressSettings(new AddressSettings(List.of(new AddressSettings.Rule("#", new SlowConsumerSettings(
+                none, 1, none, none, period, SlowConsumerPolicy.NOTIFY, false, DisconnectScope.CHANNEL)))));
+        for (int i = 0; i < 4; i++) {
+            settle();
+            loops.advance(period);
+        }
+        return counters().slowConsumers();
     }
 
     void holdStore() {
