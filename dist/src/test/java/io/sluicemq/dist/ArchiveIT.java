@@ -176,8 +176,8 @@ class ArchiveIT {
 
     @Test
     void shouldMinimizeTheHeapOnlyIfTheUserDoesNotSizeIt() throws Exception {
-        assertThat(serveFlags("")).contains("-XX:GCTimeRatio=0", "-XX:+ExplicitGCInvokesConcurrent");
-        assertThat(serveFlags("-Xmx32m")).contains("-XX:MaxHeapSize=33554432").doesNotContain("-XX:GCTimeRatio=0");
+        assertThat(serveFlags("")).contains("-XX:G1ExpandByPercentOfAvailable=0", "-XX:+ExplicitGCInvokesConcurrent");
+        assertThat(serveFlags("-Xmx32m")).contains("-XX:MaxHeapSize=33554432").doesNotContain("G1Expand");
     }
 
     private static String serveFlags(String options) throws Exception {

@@ -94,6 +94,9 @@ class ServeIT {
         assertThat(other.exitCode()).isZero();
         assertThat(other.err()).isEmpty();
         assertThat(other.out()).hasSize(1);
+        ScriptRunner.Result unshared = ScriptRunner.run(temp, Map.of("JAVA_OPTS", "-Xshare:off"),
+                home.resolve("bin/sluicemq").toString(), "--version");
+        assertThat(unshared.exitCode()).isZero();
     }
 
     @Test
