@@ -64,7 +64,8 @@ const modes = {
     let number = 0;
     for (; number < count && events.length === 0; number++) {
       publishing.sendToQueue(queue, body(number));
-      await new Promise((resolve) => setImmediate(resolve));
+      // Without a round trip, the client could pass the limit of sliced reading before it sees the notification.
+      await publishing.checkQueue(free);
     }
     await until(() => events.length === 1);
     say(`published ${number}`);

@@ -58,6 +58,8 @@ def unconfirmed():
     number = 0
     while not told:
         channel.basic_publish("", queue, body(number))
+        # Without a round trip, the client could pass the limit of sliced reading before it sees the notification.
+        channel.queue_declare(queue=free, passive=True)
         connection.process_data_events(time_limit=0)
         number += 1
     # Outlast the heartbeat timeout of both peers while using another channel.
