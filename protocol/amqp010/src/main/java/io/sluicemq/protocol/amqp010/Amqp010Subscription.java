@@ -33,6 +33,9 @@ final class Amqp010Subscription extends CreditedConsumer {
     /** With accept-mode none, Qpid JMS also sends message.stop when its buffer is full. */
     private boolean stoppedWhileFull;
 
+    /** The current use is not enough to tell, because a completion can overtake that stop. */
+    private boolean windowWasFull;
+
     /** The next delivery, if its size has been computed. */
     private @Nullable Delivery measured;
 
@@ -93,7 +96,7 @@ final class Amqp010Subscription extends CreditedConsumer {
 
     /** Clears the credit, and runs {@code done} when the unsent deliveries are back in the queue. */
     void stop(Runnable done) {
-        stoppedWhileFull |= !requiresAccept && windowMessages > 0 && usedMessages >= windowMessages;
+        stoppedWhileFull = !requiresAccept && windowWasFull;
         clearCredit();
         recall(done);
     }
@@ -139,6 +142,7 @@ final class Amqp010Subscription extends CreditedConsumer {
         if (windowMode && Math.min(windowMessages, windowBytes) < UNLIMITED) {
             int bytes = windowBytes == UNLIMITED ? 0 : content.sizeBytes();
             usedMessages++;
+            windowWasFull |= usedMessages >= windowMessages;
             usedBytes += bytes;
             outgoing.awaitCompletion(id, bytes, this);
         }

@@ -110,8 +110,9 @@ class QpidAckModeSlowConsumerTest {
                 version);
     }
 
+    /** Far more than the prefetch: on AMQP 0-10, the client's racing suspend and resume can enlarge its window. */
     private static void publish() throws Exception {
-        for (int i = 0; i < 20; i++) {
+        for (int i = 0; i < 400; i++) {
             BROKER.admin().basicPublish("amq.topic", "prices", null, new byte[1]);
         }
     }
