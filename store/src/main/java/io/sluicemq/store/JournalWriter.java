@@ -198,7 +198,12 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
                 }
                 open();
                 view.limit(end).position(offset);
-                file.write(view, buffer.base + offset - buffer.segment.start);
+                long fileOffset = buffer.base + offset - buffer.segment.start;
+                if (mode instanceof SyncMode.Always) {
+                    file.writeBeforeSync(view, fileOffset);
+                } else {
+                    file.write(view, fileOffset);
+                }
                 offset = end;
                 written = buffer.base + end;
                 wrote = true;

@@ -14,6 +14,11 @@ public interface DiskFile extends Closeable {
     /** Writes all remaining bytes. They are visible immediately but durable only after {@link #sync}. */
     void write(ByteBuffer source, long offset) throws IOException;
 
+    /** Like {@link #write}, with the hint that a sync follows. The device may start writing large data early. */
+    default void writeBeforeSync(ByteBuffer source, long offset) throws IOException {
+        write(source, offset);
+    }
+
     /** Reads until {@code target} is full or the file ends; returns the byte count. */
     int read(ByteBuffer target, long offset) throws IOException;
 

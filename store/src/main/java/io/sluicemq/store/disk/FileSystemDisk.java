@@ -22,6 +22,9 @@ public final class FileSystemDisk implements Disk {
     /** Below this free space, any failed write counts as a full disk, whatever the OS error text. */
     private static final long MIN_FREE_BYTES = 64 << 10;
 
+    private static final int WRITEBACK_BYTES = 512 << 10;
+    private static final int PAGE_BYTES = 64 << 10; // the largest in common use
+
     private final Path directory;
 
     /** @param directory must exist */
@@ -144,6 +147,21 @@ public final class FileSystemDisk implements Disk {
             }
         }
 
+        /** The device writes each part while the next one is copied into the page cache. */
+        @Override
+        public void writeBeforeSync(ByteBuffer source, long offset) throws IOException {
+            long at = offset;
+            while (source.remaining() > WRITEBACK_BYTES + WRITEBACK_BYTES / 2) {
+                // Parts end at page boundaries, so that no page is modified while the device writes it.
+                int bytes = WRITEBACK_BYTES - (int) (at % PAGE_BYTES);
+                write(source.slice(source.position(), bytes), at);
+                LinuxFileCalls.tryStartWriteback(directory.resolve(name), at, bytes);
+                source.position(source.position() + bytes);
+                at += bytes;
+            }
+            write(source, at);
+        }
+
         @Override
         public int read(ByteBuffer target, long offset) throws IOException {
             int total = 0;
@@ -172,7 +190,7 @@ public final class FileSystemDisk implements Disk {
 
         @Override
         public void reserve(long offset, long lengthBytes) throws IOException {
-            if (!NativeFileAllocator.tryAllocate(directory.resolve(name), offset, lengthBytes)) {
+            if (!LinuxFileCalls.tryAllocate(directory.resolve(name), offset, lengthBytes)) {
                 allocateZeros(offset, lengthBytes); // also reports a full disk
             }
         }

@@ -32,10 +32,10 @@ class FileSystemDiskTest {
     @EnabledOnOs(OS.LINUX)
     void shouldAllocateNativelyOrReportFailure() throws IOException {
         Path file = directory.resolve("segment");
-        assertThat(NativeFileAllocator.tryAllocate(file, 0, 4096)).as("missing file").isFalse();
+        assertThat(LinuxFileCalls.tryAllocate(file, 0, 4096)).as("missing file").isFalse();
         Files.createFile(file);
-        assertThat(NativeFileAllocator.tryAllocate(file, -1, 4096)).as("invalid range").isFalse();
-        assertThat(NativeFileAllocator.tryAllocate(file, 0, 4096)).isTrue();
+        assertThat(LinuxFileCalls.tryAllocate(file, -1, 4096)).as("invalid range").isFalse();
+        assertThat(LinuxFileCalls.tryAllocate(file, 0, 4096)).isTrue();
         assertThat(file).hasSize(4096);
     }
 }
