@@ -36,7 +36,7 @@ public final class BodyAssembler {
     /** Bodies up to about one frame in size are allocated before they arrive. */
     private static final int MAX_PREALLOCATED_BYTES = 128 * 1024;
 
-    /** To avoid repeated copying, a large body is fully allocated once this fraction of it has arrived. */
+    /** To avoid repeated copying, a larger body is fully allocated once this fraction of it has arrived. */
     private static final int FULL_ALLOCATION_DIVISOR = 4;
 
     private static final byte[] NO_BYTES = {};
@@ -115,7 +115,7 @@ public final class BodyAssembler {
 
     private boolean grow(int needed) {
         int larger = (int) Math.min(maxBytes(), Math.max(needed, body.length * 2L));
-        if (declaredBytes > LargeMessageReservation.THRESHOLD_BYTES) {
+        if (declaredBytes != UNKNOWN_LENGTH) {
             int threshold = declaredBytes / FULL_ALLOCATION_DIVISOR;
             larger = needed > threshold ? declaredBytes : Math.min(larger, threshold);
         }
