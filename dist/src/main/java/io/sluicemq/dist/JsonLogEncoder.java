@@ -8,11 +8,21 @@ import org.slf4j.Marker;
 
 /**
  * Encodes log lines as JSON, with the event id in the {@value #EVENT} field. Library and DEBUG lines have no id and
- * omit the field. Referenced by {@code log-json.xml}.
+ * omit the field.
  */
-public final class JsonLogEncoder extends JsonEncoder {
+final class JsonLogEncoder extends JsonEncoder {
 
     static final String EVENT = "event";
+
+    JsonLogEncoder() {
+        setWithFormattedMessage(true);
+        setWithMessage(false);
+        setWithArguments(false);
+        setWithSequenceNumber(false);
+        setWithContext(false);
+        setWithMDC(false);
+        setWithNanoseconds(false);
+    }
 
     /** Replaces Logback's marker array: a line has at most one marker, its event id. */
     @Override

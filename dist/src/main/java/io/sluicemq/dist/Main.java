@@ -26,6 +26,7 @@ import io.sluicemq.cli.admin.StatusCommand;
 import io.sluicemq.cli.admin.TopCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.cli.admin.XaCommand;
+import io.sluicemq.server.StandaloneServer;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -74,11 +75,11 @@ public final class Main implements Runnable {
     private CommandSpec spec;
 
     public static void main(String[] arguments) {
-        if (arguments.length > 0 && arguments[0].equals("serve")) {
-            ServeCommand.startPreloading();
-        }
-        System.exit(run(new PrintWriter(System.out, true, System.out.charset()),
-                new PrintWriter(System.err, true, System.err.charset()), arguments));
+        PrintWriter out = new PrintWriter(System.out, true, System.out.charset());
+        PrintWriter err = new PrintWriter(System.err, true, System.err.charset());
+        System.exit(ServeArgumentParser.tryParse(arguments)
+                .map(options -> StandaloneServer.run(options, out, err))
+                .orElseGet(() -> run(out, err, arguments)));
     }
 
     static int run(PrintWriter out, PrintWriter err, String... arguments) {

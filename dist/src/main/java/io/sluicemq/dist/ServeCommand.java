@@ -5,7 +5,6 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
-
 import picocli.CommandLine.Spec;
 
 /** {@code sluicemq serve}. Exit codes: 0 clean shutdown, 1 failure, 2 invalid option or configuration. */
@@ -28,23 +27,14 @@ import picocli.CommandLine.Spec;
         })
 final class ServeCommand implements Callable<Integer> {
 
-    private static final Thread PRELOAD =
-            Thread.ofPlatform().name("sluicemq-preload").daemon().unstarted(StandaloneServer::preload);
-
     @Spec
     private CommandSpec spec;
 
     @Mixin
     private ConfigOptionsMixin selection;
 
-    /** Overlaps the broker's class initialization with that of picocli, which the AOT cache cannot hold. */
-    static void startPreloading() {
-        PRELOAD.start();
-    }
-
     @Override
-    public Integer call() throws InterruptedException {
-        PRELOAD.join();
+    public Integer call() {
         return StandaloneServer.run(
                 selection.options(),
                 spec.commandLine().getOut(),

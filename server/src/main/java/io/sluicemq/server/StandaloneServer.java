@@ -6,7 +6,6 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.ServerConfig;
-import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.transport.SocketIoBackend;
 import java.io.PrintWriter;
 import java.lang.management.ManagementFactory;
@@ -18,6 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * Runs a broker as its own process. Prints one line to standard output when ready, logs changed statistics every five
@@ -49,16 +49,6 @@ public final class StandaloneServer {
     }
 
     /**
-     * Initializes logging, the configuration keys and the socket library, so that a command can parse its arguments on
-     * another thread meanwhile. To avoid a class initialization deadlock, use no other class of the broker until this
-     * method returns.
-     */
-    public static void preload() {
-        ServerConfigKeys.DATA.key();
-        SocketIoBackend.preferred();
-    }
-
-    /**
      * Runs a broker. Returns only if startup or the journal fails.
      *
      * @param out receives the ready line
@@ -66,7 +56,14 @@ public final class StandaloneServer {
      * @return {@link #EXIT_USAGE} or {@link #EXIT_FAILED}
      */
     public static int run(ServeOptions options, PrintWriter out, PrintWriter err) {
+        Thread.ofPlatform().name("sluicemq-preload").daemon().start(StandaloneServer::preloadLibraries);
         return new StandaloneServer(options, out, err).run();
+    }
+
+    /** Initializes the slowest libraries while the main thread reads the configuration and the journal. */
+    private static void preloadLibraries() {
+        JsonMapper.shared();
+        SocketIoBackend.preferred();
     }
 
     private int run() {
