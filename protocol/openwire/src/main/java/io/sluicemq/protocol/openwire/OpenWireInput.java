@@ -23,10 +23,13 @@ final class OpenWireInput implements BodyAssembler.Listener {
     /** Leaves space for a token as the password. */
     private static final int MAX_HANDSHAKE_BYTES = 16 * 1024;
 
+    /** Messages up to this size are split into header and content in a reused array. */
+    private static final int SCRATCH_BYTES = 4 * 1024;
     private static final byte[] EMPTY = {};
 
     private final OpenWireConnection connection;
     private final BodyAssembler body;
+    private byte[] scratch = EMPTY;
 
     // The large message that is arriving.
     private byte @Nullable [] head;
@@ -58,14 +61,23 @@ final class OpenWireInput implements BodyAssembler.Listener {
         if (in.writerIndex() - start < Math.min(length, limit)) {
             return false;
         }
-        byte[] frame = new byte[Math.min(length, limit)];
-        in.readerIndex(start).readBytes(frame);
+        int read = Math.min(length, limit);
+        byte[] frame = message && read <= SCRATCH_BYTES ? scratch() : new byte[read];
+        in.readerIndex(start).readBytes(frame, 0, read);
         if (message) {
             readMessage(in, frame, length);
         } else {
             connection.onRequest(OpenWireDecoder.decode(frame, connection.handshake().isFaultTolerant()));
         }
         return true;
+    }
+
+    /** The array may hold stale bytes after a frame; {@link #readMessage} rejects a message that extends into them. */
+    private byte[] scratch() {
+        if (scratch == EMPTY) {
+            scratch = new byte[SCRATCH_BYTES];
+        }
+        return scratch;
     }
 
     private void readMessage(ByteBuf in, byte[] frame, int length) {
@@ -81,7 +93,7 @@ final class OpenWireInput implements BodyAssembler.Listener {
         }
         long limit = connection.inbound().exceededSizeLimit(contentBytes);
         refusal = limit < 0 ? null : "message size " + contentBytes + " is larger than configured max size " + limit;
-        if (length == frame.length) {
+        if (length <= frame.length) {
             byte[] header = Arrays.copyOf(frame, headBytes + tailBytes);
             System.arraycopy(frame, length - tailBytes, header, headBytes, tailBytes);
             submit(header, Arrays.copyOfRange(frame, from, from + contentBytes));
