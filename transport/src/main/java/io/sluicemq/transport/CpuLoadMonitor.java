@@ -22,6 +22,7 @@ final class CpuLoadMonitor {
     private final AtomicBoolean sampling = new AtomicBoolean();
     private volatile long sampledAt = System.nanoTime() - SAMPLE_NANOS;
     private volatile boolean saturated;
+    private boolean wasHigh; // guarded by `sampling`
 
     /** Returns the result of the latest sample, and requests a new one if it is outdated. Never blocks. */
     boolean isSaturated() {
@@ -31,14 +32,21 @@ final class CpuLoadMonitor {
         return saturated;
     }
 
-    /** @param load from 0 to 1, or negative if the platform does not report it */
-    static boolean isSaturated(double load, boolean wasSaturated) {
-        return load < 0 || load >= (wasSaturated ? LOW_WATERMARK : HIGH_WATERMARK);
+    /**
+     * Adds a sample and returns the new state. A single high sample is ignored, because a burst such as a JIT
+     * compilation would otherwise raise the latency for a second.
+     *
+     * @param load from 0 to 1, or negative if the platform does not report it
+     */
+    boolean update(double load) {
+        boolean high = load >= HIGH_WATERMARK;
+        saturated = load < 0 || (saturated ? load >= LOW_WATERMARK : high && wasHigh);
+        wasHigh = high;
+        return saturated;
     }
 
     private void sample() {
-        double load = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class).getCpuLoad();
-        saturated = isSaturated(load, saturated);
+        update(ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class).getCpuLoad());
         sampledAt = System.nanoTime();
         sampling.set(false);
     }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Simulates client traffic patterns in virtual time, with zero processing cost. */
@@ -180,11 +181,10 @@ class SocketReadCoalescerTest {
 
     @Test
     void shouldStaySaturatedWhenDelaysLowerTheLoad() {
-        assertThat(CpuLoadMonitor.isSaturated(0.7, false)).isFalse();
-        assertThat(CpuLoadMonitor.isSaturated(0.9, false)).isTrue();
-        assertThat(CpuLoadMonitor.isSaturated(0.7, true)).isTrue();
-        assertThat(CpuLoadMonitor.isSaturated(0.5, true)).isFalse();
-        assertThat(CpuLoadMonitor.isSaturated(-1, false)).as("unknown load").isTrue();
+        CpuLoadMonitor monitor = new CpuLoadMonitor();
+        assertThat(Stream.of(0.7, 0.9, 0.7, 0.9, 0.9, 0.7, 0.5, 0.7).map(monitor::update))
+                .containsExactly(false, false, false, false, true, true, false, false);
+        assertThat(monitor.update(-1)).as("unknown load").isTrue();
     }
 
     @Test
