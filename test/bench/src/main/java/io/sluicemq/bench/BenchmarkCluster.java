@@ -19,7 +19,6 @@ import tools.jackson.databind.json.JsonMapper;
 /** The processes of a three-node SluiceMQ cluster, numbered from 0. Closing the sandbox stops them. */
 final class BenchmarkCluster {
     static final int NODES = 3;
-    static final String HEAP = "-Xmx512m";
 
     private static final int PORTS_PER_NODE = 5;
     private static final JsonMapper JSON = new JsonMapper();
@@ -74,7 +73,7 @@ final class BenchmarkCluster {
                 cluster: {node: %s, nodes: {%s}}
                 """.formatted(name(node), port(node), port(node) + 1, name(node), nodes));
         List<String> serve = List.of(launcher.toString(), "serve", "--config", config.toString());
-        processes[node] = sandbox.start(name(node), sandbox.directory(), Map.of("SLUICEMQ_JAVA_OPTS", HEAP), serve);
+        processes[node] = sandbox.start(name(node), sandbox.directory(), Map.of(), serve);
     }
 
     void kill(int node) throws InterruptedException {

@@ -20,7 +20,7 @@ final class SluiceMqClusterTarget implements BenchmarkTarget {
 
     @Override
     public String details() {
-        return single.version() + ", 3 nodes, each with " + BenchmarkCluster.HEAP;
+        return single.details() + ", 3 nodes";
     }
 
     @Override
