@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -37,5 +38,24 @@ class FileSystemDiskTest {
         assertThat(LinuxFileCalls.tryAllocate(file, -1, 4096)).as("invalid range").isFalse();
         assertThat(LinuxFileCalls.tryAllocate(file, 0, 4096)).isTrue();
         assertThat(file).hasSize(4096);
+        assertThat(LinuxFileCalls.tryStartWriteback(file, -1, 4096)).as("invalid range").isFalse();
+        assertThat(LinuxFileCalls.tryStartWriteback(file, 0, 4096)).isTrue();
+    }
+
+    @Test
+    void shouldWriteAllPartsOfLargeBatch() throws IOException {
+        byte[] bytes = new byte[3_000_001];
+        new Random(1).nextBytes(bytes);
+        ByteBuffer source = ByteBuffer.wrap(bytes, 5, bytes.length - 12);
+        ByteBuffer expected = source.slice();
+        ByteBuffer actual = ByteBuffer.allocate(bytes.length);
+
+        try (DiskFile file = new FileSystemDisk(directory).create("segment")) {
+            file.writeBeforeSync(source, 4104);
+            file.read(actual, 4104);
+        }
+
+        assertThat(source.hasRemaining()).isFalse();
+        assertThat(actual.flip().mismatch(expected)).isEqualTo(-1);
     }
 }
