@@ -79,6 +79,30 @@ class ServeIT {
     }
 
     @Test
+    void shouldReplaceDefaultLoggingWithConfigurationFile() throws Exception {
+        Path file = Files.writeString(temp.resolve("logging.xml"), """
+                <configuration>
+                  <appender name="own" class="ch.qos.logback.core.ConsoleAppender">
+                    <target>System.err</target>
+                    <encoder><pattern>event %marker%n</pattern></encoder>
+                  </appender>
+                  <root level="OFF"><appender-ref ref="own"/></root>
+                  <logger name="io.sluicemq" level="INFO"/>
+                </configuration>""");
+        Process process = ScriptRunner.builder(temp, Map.of("JAVA_OPTS", "-Dlogback.configurationFile=" + file),
+                home.resolve("bin/sluicemq").toString(), "serve", "--port=0", "--set=http.port=0", "--data=own")
+                .start();
+        try (BufferedReader out = process.inputReader(); BufferedReader err = process.errorReader()) {
+            assertThat(out.readLine()).startsWith("SluiceMQ ready in ");
+            process.toHandle().destroy();
+
+            assertThat(err.lines()).containsExactly("event SMQ5001", "event SMQ1001", "event SMQ1002", "event SMQ1003");
+        } finally {
+            process.toHandle().destroyForcibly();
+        }
+    }
+
+    @Test
     void shouldStartFromAotCache() throws Exception {
         ScriptRunner.Result prepared = TestInstallation.get().prepared();
         assertThat(prepared.err()).isEmpty();
