@@ -30,11 +30,12 @@ final class Amqp010Subscription extends CreditedConsumer {
     private long usedMessages;
     private long usedBytes;
 
-    /** With accept-mode none, Qpid JMS also sends message.stop when its buffer is full. */
-    private boolean stoppedWhileFull;
-
-    /** The current use is not enough to tell, because a completion can overtake that stop. */
-    private boolean windowWasFull;
+    /**
+     * The transfers in the window when it was last full; 0 once less than half of that number is in use. With
+     * accept-mode none, Qpid JMS sends message.stop when its buffer is full and resumes below half. The current use
+     * cannot tell that stop from a deliberate one, because a completion can overtake it.
+     */
+    private long fullWindowMessages;
 
     /** The next delivery, if its size has been computed. */
     private @Nullable Delivery measured;
@@ -65,7 +66,8 @@ final class Amqp010Subscription extends CreditedConsumer {
 
     @Override
     protected boolean hasUnprocessedDeliveries() {
-        return windowMode && usedMessages > 0 && (stoppedWhileFull || Math.min(windowMessages, windowBytes) > 0);
+        boolean stopped = Math.min(windowMessages, windowBytes) == 0;
+        return windowMode && usedMessages > 0 && (!stopped || (!requiresAccept && fullWindowMessages > 0));
     }
 
     /** Sets the flow mode; returns false if that would change it while there is credit. */
@@ -81,7 +83,6 @@ final class Amqp010Subscription extends CreditedConsumer {
     }
 
     void flow(boolean inBytes, long value) {
-        stoppedWhileFull = false;
         long amount = value == UNLIMITED_ON_WIRE ? UNLIMITED : value;
         long messages = inBytes ? 0 : amount;
         long bytes = inBytes ? amount : 0;
@@ -96,7 +97,6 @@ final class Amqp010Subscription extends CreditedConsumer {
 
     /** Clears the credit, and runs {@code done} when the unsent deliveries are back in the queue. */
     void stop(Runnable done) {
-        stoppedWhileFull = !requiresAccept && windowWasFull;
         clearCredit();
         recall(done);
     }
@@ -112,6 +112,9 @@ final class Amqp010Subscription extends CreditedConsumer {
     void onCompleted(int bytes) {
         usedMessages--;
         usedBytes -= bytes;
+        if (2 * usedMessages < fullWindowMessages) {
+            fullWindowMessages = 0;
+        }
     }
 
     void applyWindow() {
@@ -142,7 +145,9 @@ final class Amqp010Subscription extends CreditedConsumer {
         if (windowMode && Math.min(windowMessages, windowBytes) < UNLIMITED) {
             int bytes = windowBytes == UNLIMITED ? 0 : content.sizeBytes();
             usedMessages++;
-            windowWasFull |= usedMessages >= windowMessages;
+            if (usedMessages >= windowMessages) {
+                fullWindowMessages = usedMessages;
+            }
             usedBytes += bytes;
             outgoing.awaitCompletion(id, bytes, this);
         }

@@ -81,6 +81,25 @@ class Amqp010SessionIT {
         assertThat(broker.detectSlowConsumers()).isEqualTo(slowConsumers);
     }
 
+    @ParameterizedTest
+    @CsvSource({"1, true, 1", "1, false, 1", "2, true, 0", "2, false, 0"})
+    void shouldEvaluateAStoppedConsumerUntilItsFullWindowIsHalfEmpty(
+            int completed, boolean beforeStop, int slowConsumers) {
+        consumer.send(StructType.MESSAGE_SUBSCRIBE.builder().set("queue", "q").set("accept-mode", 1));
+        consumer.flow("", 3, WirePeer.UNLIMITED);
+        assertThat(consumer.bodies()).hasSize(3);
+        if (beforeStop) {
+            complete(0, completed - 1);
+        }
+        consumer.send(StructType.MESSAGE_STOP.builder().set("destination", ""));
+        if (!beforeStop) {
+            complete(0, completed - 1);
+        }
+        List.of("4", "5", "6").forEach(body -> producer.publish("", "q", true, body));
+
+        assertThat(broker.detectSlowConsumers()).isEqualTo(slowConsumers);
+    }
+
     @Test
     void shouldNotSettleTransfersThatAreNotSentYet() {
         for (WirePeer peer : List.of(consumer, broker.connect())) {
