@@ -2,11 +2,14 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.admin.ClusterStatus;
 import io.sluicemq.api.admin.NotReadyReason;
+import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.JournalMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
+import io.sluicemq.api.admin.ServerMetricsSnapshot.PolicyMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ReadDelayMetrics;
 import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.server.config.PolicyMapper;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.Journal.SegmentUsage;
 import io.sluicemq.transport.ListenerCounters;
@@ -19,10 +22,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Collects listener, event loop, journal and disk metrics. Immutable; must not be called on an event loop. */
+/** Collects listener, event loop, storage and policy metrics. Immutable; must not be called on an event loop. */
 final class ServerMetricsCollector {
 
     private static final Logger LOG = LoggerFactory.getLogger(ServerMetricsCollector.class);
@@ -49,10 +53,14 @@ final class ServerMetricsCollector {
             NettyLoopGroup loops, Optional<Journal> journal, CompletableFuture<List<LinkStatus>> links) {
         Map<String, ListenerMetrics> counted = new LinkedHashMap<>();
         runtime.listeners().forEach((name, listener) -> counted.put(name, of(listener.counters())));
+        List<PolicyMetrics> policies = runtime.settings().stored().policies().stream()
+                .collect(Collectors.groupingBy(PolicyDefinition::virtualHost)).values().stream()
+                .map(each -> new PolicyMetrics(each.size(), PolicyMapper.characters(each)))
+                .toList();
         return loops.readDelays().thenCombine(links, (delays, status) -> new ServerMetricsSnapshot(
                 counted, logins.failedLogins(), runtime.failedTasks(), loops.bufferBytes(),
                 delays.stream().map(each -> new ReadDelayMetrics(each.count(), each.nanos())).toList(),
-                journal.map(each -> of(each)), status));
+                journal.map(each -> of(each)), status, policies));
     }
 
     private static ListenerMetrics of(ListenerCounters counters) {

@@ -14,6 +14,7 @@ import java.util.Optional;
  * @param networkBytes off-heap memory used by socket buffers
  * @param readDelays indexed by event loop
  * @param journal empty for an in-memory broker
+ * @param policies one element per virtual host that has stored policies
  */
 public record ServerMetricsSnapshot(
         Map<String, ListenerMetrics> listeners,
@@ -22,7 +23,11 @@ public record ServerMetricsSnapshot(
         long networkBytes,
         List<ReadDelayMetrics> readDelays,
         Optional<JournalMetrics> journal,
-        List<LinkStatus> links) {
+        List<LinkStatus> links,
+        List<PolicyMetrics> policies) {
+
+    /** The number of one virtual host's stored policies, and the length of their text. */
+    public record PolicyMetrics(int count, int characters) {}
 
     /** One listener's connection and byte counts. */
     public record ListenerMetrics(

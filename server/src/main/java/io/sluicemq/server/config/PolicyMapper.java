@@ -101,12 +101,14 @@ public final class PolicyMapper {
         return Map.copyOf(arguments);
     }
 
+    /** Returns the length of the text that counts against the limit. */
+    public static int characters(List<PolicyDefinition> policies) {
+        return policies.stream().mapToInt(each -> (each.name() + each.pattern() + each.definition()).length()).sum();
+    }
+
     /** Bounds the work of matching a name, and one tenant's share of the stored settings. */
     public static void checkLimits(String virtualHost, List<PolicyDefinition> policies) {
-        int characters = policies.stream()
-                .mapToInt(each -> (each.name() + each.pattern() + each.definition()).length())
-                .sum();
-        if (policies.size() > MAX_POLICIES || characters > MAX_POLICY_CHARACTERS) {
+        if (policies.size() > MAX_POLICIES || characters(policies) > MAX_POLICY_CHARACTERS) {
             throw new IllegalArgumentException("vhost '" + virtualHost + "' would exceed its limit of " + MAX_POLICIES
                     + " policies or " + MAX_POLICY_CHARACTERS + " characters in them");
         }

@@ -100,6 +100,13 @@ class HttpDefinitionsIT {
             assertThat(http.get("/api/definitions").http().body()).isEqualTo(export);
             connect(empty, "app").close();
 
+            // The three policies of "shop" are the most, and this one is the longest.
+            http.put("/api/policies/plain/p",
+                    "{\"pattern\": \"" + "x".repeat(500) + "\", \"definition\": {\"expires\": 1}}");
+            PrometheusScrape scrape = PrometheusScrape.of(http.get("/metrics").http().body());
+            assertThat(scrape.value("sluicemq_stored_policies_max")).isEqualTo(3);
+            assertThat(scrape.value("sluicemq_stored_policy_characters_max")).isEqualTo(500 + "p{expires=1}".length());
+
             http.put("/api/vhosts/copy", "{}");
             JsonNode shop = http.get("/api/definitions/shop").json();
             assertThat(http.post("/api/definitions/copy", shop.toString()).json().path("warnings")).hasSize(1);
