@@ -1,6 +1,7 @@
 package io.sluicemq.api.users;
 
 import java.util.List;
+import java.util.Optional;
 
 /**
  * A user's permissions in a virtual host, as configured. A name must match at least one pattern. A pattern is either
@@ -13,5 +14,13 @@ public record PermissionPatterns(List<String> configure, List<String> write, Lis
         configure = List.copyOf(configure);
         write = List.copyOf(write);
         read = List.copyOf(read);
+    }
+
+    /** Describes how a write expression from RabbitMQ acts differently here; empty if it matches all names or none. */
+    public static Optional<String> writeDifferenceFromRabbitMq(String regex) {
+        return regex.matches("|\\^\\$|\\^?\\.\\*\\$?")
+                ? Optional.empty()
+                : Optional.of("a publish to the default exchange needs write permission for the queue instead of"
+                        + " amq.default, and one to amq.topic is also allowed by its routing key");
     }
 }

@@ -275,6 +275,11 @@ final class DefinitionsImport {
         String name = item.text("user");
         if (!isConfigured(name)) {
             permissionsOf(name).put(host(item), UserHttpRoutes.readPermissions(item));
+            if (!document.path("product_name").asString("").equals(NodeHttpRoutes.PRODUCT_NAME)) {
+                PermissionPatterns.writeDifferenceFromRabbitMq(item.text("write")).ifPresent(difference -> warnings.add(
+                        "review the write permission of user '" + name + "' in vhost '" + host(item) + "': "
+                                + difference));
+            }
         }
     }
 

@@ -18,6 +18,8 @@ import tools.jackson.databind.node.ObjectNode;
 /** The routes from which RabbitMQ's tools learn about the node, its version and its features. */
 final class NodeHttpRoutes {
 
+    static final String PRODUCT_NAME = "SluiceMQ";
+
     /** Tools compare this version to select requests and formats, so it names the API and not the product. */
     private static final String RABBITMQ_API_VERSION = "4.0.0";
 
@@ -57,7 +59,7 @@ final class NodeHttpRoutes {
 
     static ObjectNode versions(ServerAdmin server) {
         return ApiJson.object()
-                .put("product_name", "SluiceMQ")
+                .put("product_name", PRODUCT_NAME)
                 .put("product_version", server.version())
                 .put("rabbitmq_version", RABBITMQ_API_VERSION)
                 .put("erlang_version", "")

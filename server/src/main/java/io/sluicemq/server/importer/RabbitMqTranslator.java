@@ -1,5 +1,6 @@
 package io.sluicemq.server.importer;
 
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.server.config.PolicyMapper;
 import io.sluicemq.server.importer.ImportNote.Kind;
 import java.util.HashMap;
@@ -127,11 +128,9 @@ final class RabbitMqTranslator {
             String regex = expressions.get(permission);
             boolean nothing = regex.isEmpty() || regex.equals("^$");
             grant.option(permission, nothing ? List.of() : List.of("regex:" + re2(regex)), source.get(permission));
-            if (permission.equals("write") && !nothing && !regex.matches("\\^?\\.\\*\\$?")) {
-                source.get(permission).approximated("a publish to the default exchange needs write permission for the"
-                        + " queue instead of amq.default, and one to amq.topic is also allowed by its routing key");
-            }
         }
+        PermissionPatterns.writeDifferenceFromRabbitMq(expressions.get("write"))
+                .ifPresent(difference -> source.get("write").approximated(difference));
     }
 
     private static OutputNode declaration(SourceNode source) {

@@ -52,6 +52,20 @@ class RabbitMqTranslatorTest extends ImportFixture {
     }
 
     @Test
+    void shouldReportWritePermissionsThatActDifferently() throws IOException {
+        convert("d.json", """
+                {"users": [{"name": "ann", "password": "secret"}],
+                 "permissions": [
+                  {"user": "ann", "vhost": "a", "configure": "", "write": "^$", "read": ""},
+                  {"user": "ann", "vhost": "b", "configure": "", "write": "^.*$", "read": ""},
+                  {"user": "ann", "vhost": "c", "configure": "", "write": "^amq", "read": ""}]}
+                """);
+
+        assertThat(report()).filteredOn(line -> line.contains("amq.default")).singleElement().asString()
+                .contains("d.json:5");
+    }
+
+    @Test
     void shouldKeepTheKeysThatExcludeAQueueTypeFromAPolicy() throws IOException {
         convert("d.json", """
                 {"policies": [{"name": "p", "pattern": "q", "definition": {"ha-mode": "all", "message-ttl": 5}}]}
