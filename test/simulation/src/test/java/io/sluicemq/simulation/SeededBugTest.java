@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Predicate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -14,67 +13,57 @@ class SeededBugTest {
     private static final long STEPS = 2000;
     private static final int SEEDS = 20;
 
-    /** The number of runs that triggered the bug, and the failures reported. */
-    private record Outcome(int struck, List<String> found) {
-
-        /** A crash or limit change may hide the bug before it is observable. */
-        void assertMostlyFound() {
-            assertThat(struck).isGreaterThan(SEEDS * 3 / 4);
-            assertThat(found).hasSizeGreaterThan(struck * 2 / 3);
-        }
-    }
-
+    /** About 70% of the runs detect it; a crash or limit change may hide the bug before it is observable. */
     @Test
     void shouldFindThatAWakeUpIsLost() {
-        Outcome outcome = withFaultyLoops(FaultyLoop.Bug.LOST_WAKE_UP);
-        outcome.assertMostlyFound();
-        assertThat(outcome.found).anySatisfy(report -> assertThat(report).contains("is needlessly blocked on"));
+        assertDetected(FaultyLoop.Bug.LOST_WAKE_UP, SEEDS, 9, "is needlessly blocked on");
     }
 
     @Test
     @Tag("extended")
+    void shouldFindMostLostWakeUps() {
+        assertDetected(FaultyLoop.Bug.LOST_WAKE_UP, 100, 56, "is needlessly blocked on");
+    }
+
+    /** About 85% of the runs detect it. */
+    @Test
+    @Tag("extended")
     void shouldDetectADoubleRelease() {
-        Outcome outcome = withFaultyLoops(FaultyLoop.Bug.DOUBLE_RELEASE);
-        outcome.assertMostlyFound();
-        assertThat(outcome.found)
-                .anySatisfy(report -> assertThat(report).containsPattern("are counted|holds -\\d+ bytes"));
+        assertDetected(FaultyLoop.Bug.DOUBLE_RELEASE, SEEDS, 12, "are counted|holds -\\d+ bytes");
     }
 
     /** Rarely observable: most links spend their credit before quiescence. */
     @Test
     @Tag("extended")
     void shouldDetectALostCreditRecall() {
-        String violation = "despite idle credit for";
-        Outcome outcome = withFaultyLoops(FaultyLoop.Bug.LOST_RECALL, 3 * SEEDS,
-                soFar -> soFar.struck > SEEDS && soFar.found.stream().anyMatch(report -> report.contains(violation)));
-        assertThat(outcome.struck).isGreaterThan(SEEDS);
-        assertThat(outcome.found).anySatisfy(report -> assertThat(report).contains(violation));
+        assertDetected(FaultyLoop.Bug.LOST_RECALL, 3 * SEEDS, 1, "despite idle credit for");
     }
 
-    private static Outcome withFaultyLoops(FaultyLoop.Bug bug) {
-        // About three quarters of the runs detect a bug, so a small sample can fall below two thirds by chance.
-        return withFaultyLoops(bug, 5 * SEEDS,
-                soFar -> soFar.struck > SEEDS * 3 / 4 && soFar.found.size() > soFar.struck * 2 / 3);
-    }
-
-    private static Outcome withFaultyLoops(FaultyLoop.Bug bug, int seeds, Predicate<Outcome> enough) {
-        int struck = 0;
+    /**
+     * Asserts that at least {@code minimum} of the first {@code runs} that trigger the bug fail, one of them with the
+     * expected violation. The sample size is fixed, because a ratio that is checked after every run is often reached by
+     * chance. Each minimum is low enough that a change in the broker's scheduling is unlikely to miss it.
+     */
+    private static void assertDetected(FaultyLoop.Bug bug, int runs, int minimum, String violationPattern) {
+        int triggered = 0;
         List<String> found = new ArrayList<>();
-        // Whether a seed blocks a producer at all changes with the broker's scheduling, so a few more may be needed.
-        for (long seed = 1; seed <= seeds || struck <= SEEDS * 3 / 4 && seed <= 2L * seeds; seed++) {
+        for (long seed = 1; triggered < runs && seed <= 5L * runs; seed++) {
             List<FaultyLoop> loops = new ArrayList<>();
             List<String> reports = run(new Simulation(seed, true, false, false, disk -> disk, loop -> {
                 FaultyLoop faulty = new FaultyLoop(loop, bug);
                 loops.add(faulty);
                 return faulty;
             }));
-            struck += loops.stream().anyMatch(loop -> loop.hits() > 0) ? 1 : 0;
-            found.addAll(reports);
-            if (enough.test(new Outcome(struck, found))) {
-                break;
+            if (loops.stream().anyMatch(loop -> loop.hits() > 0)) {
+                triggered++;
+                found.addAll(reports);
+            } else {
+                assertThat(reports).as("failures of a run that did not trigger the bug").isEmpty();
             }
         }
-        return new Outcome(struck, found);
+        assertThat(triggered).as("runs that triggered the bug").isEqualTo(runs);
+        assertThat(found).hasSizeGreaterThanOrEqualTo(minimum)
+                .anySatisfy(report -> assertThat(report).containsPattern(violationPattern));
     }
 
     private static List<String> run(Simulation simulation) {
