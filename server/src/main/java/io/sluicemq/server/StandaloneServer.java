@@ -41,6 +41,7 @@ public final class StandaloneServer {
     private final ServeOptions options;
     private final PrintWriter out;
     private final PrintWriter err;
+    private volatile boolean crashed;
 
     private StandaloneServer(ServeOptions options, PrintWriter out, PrintWriter err) {
         this.options = options;
@@ -49,21 +50,40 @@ public final class StandaloneServer {
     }
 
     /**
-     * Runs a broker. Returns only if startup or the journal fails.
+     * Runs a broker. Returns only if startup or the journal fails, or after an unexpected exception.
      *
      * @param out receives the ready line
      * @param err receives startup errors
      * @return {@link #EXIT_USAGE} or {@link #EXIT_FAILED}
      */
     public static int run(ServeOptions options, PrintWriter out, PrintWriter err) {
-        Thread.ofPlatform().name("sluicemq-preload").daemon().start(StandaloneServer::preloadLibraries);
-        return new StandaloneServer(options, out, err).run();
+        Thread preload =
+                Thread.ofPlatform().name("sluicemq-preload").daemon().start(StandaloneServer::preloadLibraries);
+        int code = new StandaloneServer(options, out, err).runReportingExceptions();
+        try {
+            preload.join(); // exiting earlier would leave Netty's native library in the temporary directory
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        return code;
     }
 
     /** Initializes the slowest libraries while the main thread reads the configuration and the journal. */
     private static void preloadLibraries() {
         JsonMapper.shared();
         SocketIoBackend.preferred();
+    }
+
+    /** An uncaught exception would end only the main thread, and nothing would then exit after a journal failure. */
+    private int runReportingExceptions() {
+        try {
+            return run();
+        } catch (RuntimeException | Error e) {
+            crashed = true;
+            e.printStackTrace(err);
+            err.flush();
+            return EXIT_FAILED;
+        }
     }
 
     private int run() {
@@ -141,12 +161,12 @@ public final class StandaloneServer {
         }
     }
 
-    private static int stop(SluiceMQ broker) {
+    private int stop(SluiceMQ broker) {
         LogEvent.BROKER_STOPPING.log(LOG, "Broker stopping");
         try {
             broker.stop();
             LogEvent.BROKER_STOPPED.log(LOG, "Broker stopped");
-            return broker.failure().isDone() ? EXIT_FAILED : 0;
+            return crashed || broker.failure().isDone() ? EXIT_FAILED : 0;
         } catch (RuntimeException e) {
             LogEvent.STOP_FAILED.log(LOG, "Broker did not shut down cleanly", e);
             return EXIT_FAILED;

@@ -21,6 +21,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -90,6 +91,23 @@ class StandaloneServerIT {
                             "sluicemq: cannot listen on 127.0.0.1:" + other.getLocalPort() + ": ")
                     .endsWith("Address already in use (change --port or listeners.amqp.port)");
             assertThat(process.nextLine()).isNull();
+        }
+    }
+
+    /** Fails after the broker has started, when it prints the ready line. */
+    static final class CrashingMain {
+        public static void main(String[] arguments) {
+            ServeOptions options = new ServeOptions(null, null, null, 0, 1, List.of("http.port=0"), Map.of());
+            System.exit(StandaloneServer.run(options, null, new PrintWriter(System.err)));
+        }
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldExitWithFailureAfterUnexpectedException() throws Exception {
+        try (JavaProcess process = JavaProcess.start(dir, CrashingMain.class)) {
+            assertThat(process.exitCode()).isEqualTo(1);
+            assertThat(process.err()).contains("NullPointerException");
         }
     }
 
@@ -198,6 +216,7 @@ class StandaloneServerIT {
 
         assertThat(code).isEqualTo(2);
         assertThat(err.toString().lines()).containsExactly("sluicemq: --data is '': expected a path");
+        assertThat(Thread.getAllStackTraces().keySet()).extracting(Thread::getName).doesNotContain("sluicemq-preload");
     }
 
     @Test
