@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sluicemq.campaign.BrokerWarningLog;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.config.LimitConfigKeys;
 import jakarta.jms.Connection;
@@ -14,15 +15,23 @@ import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Queue;
 import jakarta.jms.Session;
+import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collections;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import org.apache.activemq.ActiveMQConnection;
 import org.apache.activemq.ActiveMQConnectionFactory;
 import org.apache.activemq.command.ActiveMQDestination;
+import org.apache.activemq.openwire.OpenWireFormat;
+import org.apache.activemq.util.ByteSequence;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @DisabledOnRabbitMq("OpenWire")
 class OpenWireLimitsTest extends OpenWireTestBase {
@@ -50,6 +59,30 @@ class OpenWireLimitsTest extends OpenWireTestBase {
             send(session, queue, large, "small");
             expect(session.createConsumer(queue), large, "small");
         }
+    }
+
+    /** The broker reuses its frame buffer, which still holds the missing bytes. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 20, 500})
+    void shouldNotCompleteATruncatedMessageFromThePreviousFrame(int length) throws Exception {
+        ActiveMQConnection connection = connect("jms.copyMessageOnSend=false");
+        CompletableFuture<JMSException> failure = new CompletableFuture<>();
+        connection.setExceptionListener(failure::complete);
+        Session session = session(connection);
+        Session observer = session(connect(""));
+        Queue queue = observer.createQueue(lab.queue());
+        String text = "x".repeat(1000);
+        Message message = session.createTextMessage(text);
+        session.createProducer(queue).send(message);
+        ByteSequence frame = new OpenWireFormat(OpenWireFrames.VERSION).marshal(message);
+        ByteBuffer truncated = ByteBuffer.allocate(Integer.BYTES + length)
+                .putInt(length).put(frame.data, frame.offset + Integer.BYTES, length);
+
+        connection.getTransport().narrow(Socket.class).getOutputStream().write(truncated.array());
+
+        failure.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        send(observer, queue, "next");
+        expect(observer.createConsumer(queue), text, "next");
     }
 
     @Test
