@@ -8,13 +8,14 @@ import org.slf4j.Marker;
 
 /**
  * Encodes log lines as JSON, with the event id in the {@value #EVENT} field. Library and DEBUG lines have no id and
- * omit the field.
+ * omit the field. Public, so that a custom Logback configuration can name it.
  */
-final class JsonLogEncoder extends JsonEncoder {
+public final class JsonLogEncoder extends JsonEncoder {
 
     static final String EVENT = "event";
 
-    JsonLogEncoder() {
+    /** Selects the fields of {@code SLUICEMQ_LOG_FORMAT=json}. */
+    public JsonLogEncoder() {
         setWithFormattedMessage(true);
         setWithMessage(false);
         setWithArguments(false);
