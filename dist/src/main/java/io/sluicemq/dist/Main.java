@@ -77,6 +77,10 @@ public final class Main implements Runnable {
     public static void main(String[] arguments) {
         PrintWriter out = new PrintWriter(System.out, true, System.out.charset());
         PrintWriter err = new PrintWriter(System.err, true, System.err.charset());
+        LogConfigurationCheck.firstError().ifPresent(error -> {
+            err.println(error);
+            System.exit(StandaloneServer.EXIT_USAGE);
+        });
         System.exit(ServeArgumentParser.tryParse(arguments)
                 .map(options -> StandaloneServer.run(options, out, err))
                 .orElseGet(() -> run(out, err, arguments)));

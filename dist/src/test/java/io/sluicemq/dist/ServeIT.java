@@ -103,6 +103,20 @@ class ServeIT {
     }
 
     @Test
+    void shouldRejectMissingOrMalformedLoggingConfiguration() throws Exception {
+        Path malformed = Files.writeString(temp.resolve("malformed.xml"), "<configuration>\n<root></configuration>");
+        Map<Path, String> errors = Map.of(temp.resolve("missing.xml"), "not found", malformed, "line 2");
+        for (Path file : errors.keySet()) {
+            ScriptRunner.Result result =
+                    ScriptRunner.run(temp, Map.of("JAVA_OPTS", "-Dlogback.configurationFile=" + file),
+                            home.resolve("bin/sluicemq").toString(), "version");
+
+            assertThat(result.exitCode()).isEqualTo(2);
+            assertThat(result.err()).last().asString().startsWith(file + ": ").contains(errors.get(file));
+        }
+    }
+
+    @Test
     void shouldStartFromAotCache() throws Exception {
         ScriptRunner.Result prepared = TestInstallation.get().prepared();
         assertThat(prepared.err()).isEmpty();

@@ -1,0 +1,18 @@
+<!-- Logs go to standard error, leaving standard output for command results. Replace this file with
+     JAVA_OPTS=-Dlogback.configurationFile=FILE, set the level with SLUICEMQ_LOG_LEVEL=DEBUG, or log JSON lines
+     with SLUICEMQ_LOG_FORMAT=json. -->
+<configuration>
+  <include resource="io/sluicemq/dist/log-${SLUICEMQ_LOG_FORMAT:-text}.xml"/>
+  <!-- Suppress the startup diagnostics of Netty and Jetty at every log level. -->
+  <logger name="io.netty" level="WARN"/>
+  <logger name="org.eclipse.jetty" level="WARN"/>
+  <!-- The cluster logs its own events. -->
+  <logger name="org.apache.ratis" level="ERROR"/>
+  <!-- Commands report their own connection errors. -->
+  <logger name="com.rabbitmq.client" level="OFF"/>
+  <!-- Admin changes and denied access. Add an appender to write them to a separate file. -->
+  <logger name="audit" level="INFO"/>
+  <root level="${SLUICEMQ_LOG_LEVEL:-INFO}">
+    <appender-ref ref="stderr"/>
+  </root>
+</configuration>
