@@ -64,6 +64,7 @@ class RestartFeaturesTest {
 
     private static KillableBrokerProcess broker;
     /** Epoch milliseconds. */
+    private static long firstPublishMillis;
     private static long publishedMillis;
     private static long startMillis;
     private static long readyMillis;
@@ -82,6 +83,7 @@ class RestartFeaturesTest {
             Connection connection = CrashLoadClient.connect(first.port());
             Channel channel = connection.createChannel();
             channel.confirmSelect();
+            firstPublishMillis = System.currentTimeMillis();
             declareAndPublish(channel);
             channel.waitForConfirmsOrDie(CONFIRM_MILLIS);
             publishedMillis = System.currentTimeMillis();
@@ -207,7 +209,7 @@ class RestartFeaturesTest {
 
         // A TTL that restarted with the broker would end seconds later. The x-death time is in whole seconds.
         assertThat(timeOfDeath(channel.basicGet("dead-longer", true)))
-                .isBetween(publishedMillis + LONGER_TTL_MILLIS - 1_500,
+                .isBetween(firstPublishMillis + LONGER_TTL_MILLIS - 1_000,
                         Math.max(publishedMillis + LONGER_TTL_MILLIS, readyMillis) + 2_000);
     }
 

@@ -213,6 +213,10 @@ class StorageFaultTest {
             }
             broker.awaitConfirms();
         }
+        // Only segments before the second-last checkpoint are compacted, and each shutdown writes a checkpoint.
+        try (InProcessBroker broker = new InProcessBroker(data)) {
+            broker.declare("later");
+        }
         List<Path> segments = flip(DirectoryImage.read(data), 2).segments().stream().map(data::resolve).toList();
 
         try (InProcessBroker broker = new InProcessBroker(InProcessBroker.builder(data).httpPort(0))) {
