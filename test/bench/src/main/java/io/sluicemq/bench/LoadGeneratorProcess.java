@@ -32,6 +32,9 @@ final class LoadGeneratorProcess {
                 JAVA,
                 "-XX:+UseSerialGC",
                 "-Xmx512m",
+                // As in bin/sluicemq. Without these options, Netty in the JMS clients uses slower buffers.
+                "--enable-native-access=ALL-UNNAMED",
+                "--sun-misc-unsafe-memory-access=allow",
                 "-cp",
                 librariesBefore + System.getProperty("java.class.path"),
                 main.getName()));
