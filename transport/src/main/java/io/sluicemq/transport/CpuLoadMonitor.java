@@ -16,8 +16,11 @@ final class CpuLoadMonitor {
 
     private static final double HIGH_WATERMARK = 0.85;
 
-    /** Lower, because read coalescing reduces the load that enabled it. */
-    private static final double LOW_WATERMARK = 0.6;
+    /**
+     * Lower, because read coalescing reduces the load that enabled it. A half-idle machine can report two thirds,
+     * because Linux samples busy time at timer ticks, with which a periodic load may be in phase.
+     */
+    private static final double LOW_WATERMARK = 0.7;
 
     private final AtomicBoolean sampling = new AtomicBoolean();
     private volatile long sampledAt = System.nanoTime() - SAMPLE_NANOS;

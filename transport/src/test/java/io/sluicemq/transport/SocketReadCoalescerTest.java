@@ -182,7 +182,7 @@ class SocketReadCoalescerTest {
     @Test
     void shouldStaySaturatedWhenDelaysLowerTheLoad() {
         CpuLoadMonitor monitor = new CpuLoadMonitor();
-        assertThat(Stream.of(0.7, 0.9, 0.7, 0.9, 0.9, 0.7, 0.5, 0.7).map(monitor::update))
+        assertThat(Stream.of(0.7, 0.9, 0.7, 0.9, 0.9, 0.75, 0.67, 0.75).map(monitor::update))
                 .containsExactly(false, false, false, false, true, true, false, false);
         assertThat(monitor.update(-1)).as("unknown load").isTrue();
     }
