@@ -1,7 +1,7 @@
 /**
- * The protocol-neutral interface between the protocols and the broker. A protocol calls {@link Broker}, {@link BrokerSession},
- * {@link ConsumerHandle} and {@link Delivery}, and implements {@link Protocol}, {@link ProtocolEngine}, {@link ConsumerTarget}
- * and {@link MessageFormat}.
+ * The protocol-neutral interface between the protocols and the broker. A protocol opens sessions through {@code session},
+ * and implements the interfaces of {@code transport}, {@code consumer} and {@code message}. This package holds the errors
+ * and completion callbacks that all subpackages share.
  */
 @NullMarked
 package io.sluicemq.api;

@@ -3,7 +3,7 @@ package io.sluicemq.dist;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.server.SluiceMQ;

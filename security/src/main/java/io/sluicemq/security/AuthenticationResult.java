@@ -1,7 +1,7 @@
 package io.sluicemq.security;
 
-import io.sluicemq.api.SaslStep;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.SaslStep;
+import io.sluicemq.api.auth.UserPrincipal;
 import java.util.function.Supplier;
 
 /** The result of evaluating a SASL response that was not rejected immediately. */

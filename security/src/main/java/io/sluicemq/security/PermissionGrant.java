@@ -1,7 +1,7 @@
 package io.sluicemq.security;
 
-import io.sluicemq.api.Permission;
-import io.sluicemq.api.VirtualHostPermissions;
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.auth.VirtualHostPermissions;
 import java.util.List;
 
 /** A user's permissions in a virtual host. A permission applies to names that match any of its patterns. */

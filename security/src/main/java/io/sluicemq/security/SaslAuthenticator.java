@@ -1,12 +1,12 @@
 package io.sluicemq.security;
 
-import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.SaslExchange;
-import io.sluicemq.api.SaslStep;
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.SaslExchange;
+import io.sluicemq.api.auth.SaslStep;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;

@@ -1,6 +1,6 @@
 package io.sluicemq.security;
 
-import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.base.SnapshotRef;
 import java.util.ArrayList;
 import java.util.List;

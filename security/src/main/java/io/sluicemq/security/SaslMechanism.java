@@ -1,6 +1,6 @@
 package io.sluicemq.security;
 
-import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.auth.SaslStep;
 
 /** The server side of a SASL mechanism for one exchange. Runs on an event loop and never blocks. */
 interface SaslMechanism {

@@ -1,7 +1,7 @@
 package io.sluicemq.security;
 
-import io.sluicemq.api.Authenticator.Peer;
-import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.base.SnapshotRef;
 import java.security.MessageDigest;
 import java.security.SecureRandom;

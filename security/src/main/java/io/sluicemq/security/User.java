@@ -1,9 +1,9 @@
 package io.sluicemq.security;
 
-import io.sluicemq.api.Authenticator.Peer;
-import io.sluicemq.api.ResourceQuotas;
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.api.auth.ResourceQuotas;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.base.SnapshotRef;

@@ -1,7 +1,7 @@
 package io.sluicemq.security;
 
-import io.sluicemq.api.Authenticator.Peer;
-import io.sluicemq.api.SaslStep;
+import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.api.auth.SaslStep;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;

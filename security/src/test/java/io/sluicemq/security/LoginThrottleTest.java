@@ -2,7 +2,7 @@ package io.sluicemq.security;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.security.LoginThrottle.Decision;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertTimeout;
 
-import io.sluicemq.api.Permission;
+import io.sluicemq.api.auth.Permission;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
 
 /**
  * A parsed selector. Equality is based on the source text.

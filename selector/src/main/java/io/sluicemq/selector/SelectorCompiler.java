@@ -1,6 +1,6 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.message.MessageFilter;
 
 /**
  * Compiles message selectors (Jakarta Messaging §3.8.1, plus the {@code %} operator and {@code JMSExpiration}).

@@ -1,6 +1,6 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 
 /** The message of one evaluation. Each property is decoded at most once, however often the selector names it. */
 final class SelectorInput {

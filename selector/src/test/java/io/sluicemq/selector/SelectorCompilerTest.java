@@ -3,7 +3,7 @@ package io.sluicemq.selector;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

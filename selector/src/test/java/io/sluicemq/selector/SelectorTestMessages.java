@@ -1,7 +1,7 @@
 package io.sluicemq.selector;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
 import java.util.List;
 import java.util.Map;
 

@@ -1,11 +1,11 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.admin.StorageWarning;
+import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;

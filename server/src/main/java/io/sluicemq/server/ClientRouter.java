@@ -1,7 +1,7 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.Protocol;
 import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.cluster.ClusterOptions;
 import io.sluicemq.protocol.amqp10.Amqp10Redirect;
 import io.sluicemq.protocol.amqp10.bridge.Amqp10Provider;

@@ -1,10 +1,10 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.Authenticator;
-import io.sluicemq.api.Protocol;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.StorageWarning;
+import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.link.LinkConfig;
+import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.broker.config.BrokerConfig;

@@ -1,10 +1,10 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.SaslExchange;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.SaslExchange;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.protocol.amqp10.bridge.Amqp10Provider;
 import io.sluicemq.protocol.amqp10.bridge.BrokerLinkEngine;

@@ -1,10 +1,10 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.broker.capacity.AddressPolicy;

@@ -1,11 +1,7 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.Authenticator;
-import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.SaslStep;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.BrokerAdmin;
@@ -18,6 +14,10 @@ import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.api.admin.VirtualHostMetadata;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.api.auth.SaslStep;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.api.users.AdminRole;

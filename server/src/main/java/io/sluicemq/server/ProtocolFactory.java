@@ -1,11 +1,11 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.Authenticator;
-import io.sluicemq.api.Broker;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.Protocol;
 import io.sluicemq.api.admin.AdminPublishRequest;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.amqp010.Amqp010Provider;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp091.Amqp091Provider;

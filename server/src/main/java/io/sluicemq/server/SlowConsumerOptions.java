@@ -1,6 +1,6 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;

@@ -1,12 +1,12 @@
 package io.sluicemq.transport;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.Protocol;
-import io.sluicemq.api.ProtocolEngine;
-import io.sluicemq.api.TransportConnection;
 import io.sluicemq.api.link.LinkTlsConfig;
 import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;

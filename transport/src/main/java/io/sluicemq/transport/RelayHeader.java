@@ -2,7 +2,7 @@ package io.sluicemq.transport;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
-import io.sluicemq.api.Authenticator;
+import io.sluicemq.api.auth.Authenticator;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import javax.security.auth.x500.X500Principal;

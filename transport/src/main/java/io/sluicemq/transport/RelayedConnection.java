@@ -1,9 +1,9 @@
 package io.sluicemq.transport;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.ProtocolEngine;
-import io.sluicemq.api.TransportConnection;
 import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.option.HostPort;

@@ -5,11 +5,11 @@ import static org.awaitility.Awaitility.await;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
-import io.sluicemq.api.Authenticator;
-import io.sluicemq.api.Protocol;
-import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.link.LinkTlsConfig;
 import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.TaskFailureHandler;
 import java.io.IOException;
 import java.net.InetAddress;

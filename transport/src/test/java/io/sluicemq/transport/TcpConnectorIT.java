@@ -3,11 +3,11 @@ package io.sluicemq.transport;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.ProtocolEngine;
-import io.sluicemq.api.TransportConnection;
 import io.sluicemq.api.link.LinkTlsConfig;
 import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.testkit.TestCertificates;
 import java.net.InetAddress;

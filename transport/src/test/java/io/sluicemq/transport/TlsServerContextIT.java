@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import ch.qos.logback.classic.Level;
 import io.netty.buffer.UnpooledByteBufAllocator;
-import io.sluicemq.api.Authenticator;
+import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.TestCertificates;

@@ -1,6 +1,6 @@
 package io.sluicemq.api.admin;
 
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserPrincipal;
 
 /** The user who requests an admin operation, and the human-readable address that the request came from. */
 public record AdminCaller(UserPrincipal user, String peer) {

@@ -1,6 +1,6 @@
 package io.sluicemq.api.admin;
 
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.users.AdminRole;
 import java.util.Optional;
 

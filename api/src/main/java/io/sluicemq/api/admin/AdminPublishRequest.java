@@ -1,6 +1,6 @@
 package io.sluicemq.api.admin;
 
-import io.sluicemq.api.PortableMessage.Property;
+import io.sluicemq.api.message.PortableMessage.Property;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,6 @@
 package io.sluicemq.api.admin;
 
-import io.sluicemq.api.ConnectionDetails;
+import io.sluicemq.api.session.ConnectionDetails;
 
 /**
  * A snapshot of a client connection.

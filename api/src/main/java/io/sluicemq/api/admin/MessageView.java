@@ -1,7 +1,7 @@
 package io.sluicemq.api.admin;
 
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.PortableMessage;
 import java.util.List;
 
 /**

@@ -1,6 +1,6 @@
 package io.sluicemq.api.admin;
 
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;

@@ -1,6 +1,6 @@
 package io.sluicemq.api.admin;
 
-import io.sluicemq.api.RemovalReason;
+import io.sluicemq.api.message.RemovalReason;
 import java.util.Map;
 
 /**

@@ -1,6 +1,6 @@
 package io.sluicemq.api.admin;
 
-import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.api.users.UserDirectory;

@@ -1,9 +1,9 @@
 package io.sluicemq.api.admin;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.TopologyOperations.BindingSpec;
-import io.sluicemq.api.TopologyOperations.ExchangeSpec;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.List;
 
 /** Exchanges, queues and bindings that a virtual host is to have. */

@@ -1,6 +1,6 @@
 package io.sluicemq.api.admin;
 
-import io.sluicemq.api.XaId;
+import io.sluicemq.api.session.XaId;
 import java.util.List;
 
 /**

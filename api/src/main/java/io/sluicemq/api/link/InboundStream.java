@@ -1,8 +1,8 @@
 package io.sluicemq.api.link;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.Producer;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
 
 /** The receiving end of a link. It stores messages in order, each with its sequence number. */

@@ -1,10 +1,10 @@
 package io.sluicemq.api.link;
 
-import io.sluicemq.api.Broker;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
+import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import java.util.List;
 import java.util.function.BiPredicate;

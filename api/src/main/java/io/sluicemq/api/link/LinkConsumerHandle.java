@@ -1,7 +1,7 @@
 package io.sluicemq.api.link;
 
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.ConsumerHandle;
+import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.base.LoopOwned;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,6 @@
 package io.sluicemq.api.link;
 
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.message.MessageFilter;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,6 @@
 package io.sluicemq.api.link;
 
-import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.consumer.ConsumerTarget;
 
 /** Receives a link consumer's deliveries, each of which is a {@link LinkDelivery}. */
 public interface LinkConsumerTarget extends ConsumerTarget {

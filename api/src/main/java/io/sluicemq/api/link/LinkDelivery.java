@@ -1,6 +1,6 @@
 package io.sluicemq.api.link;
 
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.Delivery;
 import java.util.List;
 
 /**

@@ -1,9 +1,9 @@
 package io.sluicemq.api.link;
 
-import io.sluicemq.api.AddressOperations;
-import io.sluicemq.api.ConsumerOperations;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.TopologyOperations;
+import io.sluicemq.api.consumer.ConsumerOperations;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.TopologyOperations;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 

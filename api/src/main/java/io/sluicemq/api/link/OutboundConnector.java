@@ -1,7 +1,7 @@
 package io.sluicemq.api.link;
 
-import io.sluicemq.api.ProtocolEngine;
-import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
 
 /** Opens connections to other brokers. */

@@ -1,6 +1,6 @@
 package io.sluicemq.api.users;
 
-import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.auth.Authenticator.Peer;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;

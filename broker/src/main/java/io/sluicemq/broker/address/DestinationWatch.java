@@ -1,8 +1,8 @@
 package io.sluicemq.broker.address;
 
-import io.sluicemq.api.AddressOperations;
-import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.vhost.TopologyListener;

@@ -1,13 +1,13 @@
 package io.sluicemq.broker.address;
 
-import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.QualifiedQueueName;
-import io.sluicemq.api.SubscriptionInfo;
-import io.sluicemq.api.TopologyOperations;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QualifiedQueueName;
+import io.sluicemq.api.topology.SubscriptionInfo;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.routing.Exchange;

@@ -1,13 +1,8 @@
 package io.sluicemq.broker.admin;
 
-import io.sluicemq.api.Broker;
-import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminPublishRequest;
 import io.sluicemq.api.admin.BrokerAdmin.GetMode;
@@ -15,6 +10,11 @@ import io.sluicemq.api.admin.MessageMoveResult;
 import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.api.admin.MoveTarget;
 import io.sluicemq.api.admin.OperationRejectedException;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.session.ServerSession;

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.admin;
 
-import io.sluicemq.api.Message;
 import io.sluicemq.api.admin.AdminPublishRequest;
+import io.sluicemq.api.message.Message;
 
 /** Encodes a message published through the admin API in a protocol's format. Called on any loop. */
 public interface AdminMessageFactory {

@@ -1,7 +1,5 @@
 package io.sluicemq.broker.admin;
 
-import io.sluicemq.api.TopologyOperations.BindingSpec;
-import io.sluicemq.api.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.ConsumerView;
 import io.sluicemq.api.admin.ExchangeView;
@@ -9,6 +7,8 @@ import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ResourceAlarmView;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.broker.alarm.ResourceAlarm;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.AddressState;

@@ -1,9 +1,9 @@
 package io.sluicemq.broker.admin;
 
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.PortableMessage;
 import io.sluicemq.api.admin.MessageView;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import java.util.Arrays;
 

@@ -1,13 +1,13 @@
 package io.sluicemq.broker.admin;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
 import io.sluicemq.api.admin.MessageMoveResult;
 import io.sluicemq.api.admin.MoveTarget;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.admission;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Producer;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.CapacityAccount;

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.admission;
 
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.CapacityAccount;

@@ -2,8 +2,8 @@ package io.sluicemq.broker.admission;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.DeferralQueue;

@@ -3,7 +3,7 @@ package io.sluicemq.broker.capacity;
 /**
  * The size limits of an address and the policy applied when it is full. Any limit may be {@link #NONE}.
  *
- * @param maxBytes includes headers and {@link io.sluicemq.api.Message#OVERHEAD_BYTES}; with {@link AddressFullPolicy#PAGE},
+ * @param maxBytes includes headers and {@link io.sluicemq.api.message.Message#OVERHEAD_BYTES}; with {@link AddressFullPolicy#PAGE},
  *     this and {@code maxMessages} count only messages in memory
  * @param resumeThresholdPercent blocked producers resume when usage falls to this percentage of the limit
  * @param pageLimitBytes with {@link AddressFullPolicy#PAGE}, the size in memory and on disk at which producers block

@@ -1,10 +1,10 @@
 package io.sluicemq.broker.capacity;
 
-import static io.sluicemq.api.AddressOperations.TOPIC_EXCHANGE;
+import static io.sluicemq.api.topology.AddressOperations.TOPIC_EXCHANGE;
 
-import io.sluicemq.api.DeadLetterSettings;
-import io.sluicemq.api.RedeliveryBackoff;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.DeadLetterSettings;
+import io.sluicemq.api.topology.RedeliveryBackoff;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.capacity;
 
-import io.sluicemq.api.BlockedReason;
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.base.BoundedUsage;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;

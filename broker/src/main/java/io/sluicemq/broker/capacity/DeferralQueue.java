@@ -2,9 +2,9 @@ package io.sluicemq.broker.capacity;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.api.AddressOperations;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Map;
 import java.util.UUID;
 

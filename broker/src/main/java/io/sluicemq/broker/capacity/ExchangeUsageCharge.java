@@ -1,7 +1,7 @@
 package io.sluicemq.broker.capacity;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.RefCount;
 

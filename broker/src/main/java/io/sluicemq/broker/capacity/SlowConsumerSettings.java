@@ -1,6 +1,6 @@
 package io.sluicemq.broker.capacity;
 
-import io.sluicemq.api.ConsumerTarget.DisconnectScope;
+import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import java.util.concurrent.TimeUnit;
 
 /**

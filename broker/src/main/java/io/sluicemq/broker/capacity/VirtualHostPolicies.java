@@ -1,8 +1,8 @@
 package io.sluicemq.broker.capacity;
 
-import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.checkpoint;
 
-import io.sluicemq.api.DuplicateId;
+import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;

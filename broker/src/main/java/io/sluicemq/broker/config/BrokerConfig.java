@@ -1,7 +1,7 @@
 package io.sluicemq.broker.config;
 
-import io.sluicemq.api.MessageFilter;
-import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.confirm.CompletionParticipant;

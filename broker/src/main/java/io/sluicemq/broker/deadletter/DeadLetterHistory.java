@@ -1,7 +1,7 @@
 package io.sluicemq.broker.deadletter;
 
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.PackedStringList;
 import java.util.ArrayList;
 import java.util.List;

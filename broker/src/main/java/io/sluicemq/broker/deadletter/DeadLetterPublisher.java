@@ -2,9 +2,9 @@ package io.sluicemq.broker.deadletter;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.Producer;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.BlockedRequest;

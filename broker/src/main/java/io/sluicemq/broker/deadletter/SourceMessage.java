@@ -1,8 +1,8 @@
 package io.sluicemq.broker.deadletter;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.queue.Queue;
 
 /**

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.duplicate;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.DuplicateId;
+import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
 import java.util.LinkedHashMap;

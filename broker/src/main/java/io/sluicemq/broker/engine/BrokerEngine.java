@@ -1,15 +1,15 @@
 package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.DuplicateId;
-import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkBroker;
 import io.sluicemq.api.link.LinkOperations;
+import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.CopyOnWriteMap;
 import io.sluicemq.base.Loop;

@@ -2,10 +2,10 @@ package io.sluicemq.broker.eventloop;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.Producer;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.confirm.CompletionParticipant;
 import io.sluicemq.broker.journal.BrokerJournal;

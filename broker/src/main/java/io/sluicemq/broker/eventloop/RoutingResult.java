@@ -1,7 +1,7 @@
 package io.sluicemq.broker.eventloop;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.TargetQueueSet;

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.eventloop;
 
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.RefCount;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.MessageRecord;

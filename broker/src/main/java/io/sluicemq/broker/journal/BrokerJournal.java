@@ -1,9 +1,9 @@
 package io.sluicemq.broker.journal;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.DuplicateId;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.confirm.DurabilityWaitQueue;

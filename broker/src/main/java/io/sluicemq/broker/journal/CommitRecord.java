@@ -1,7 +1,7 @@
 package io.sluicemq.broker.journal;
 
-import io.sluicemq.api.DuplicateId;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.Message;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.Consumer;

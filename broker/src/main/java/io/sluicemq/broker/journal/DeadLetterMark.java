@@ -1,6 +1,6 @@
 package io.sluicemq.broker.journal;
 
-import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.message.DeadLetterEvent;
 
 /**
  * Marks a message that has left its queue, and that recovery must dead-letter instead of delivering it. Queue updates

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.journal;
 
-import io.sluicemq.api.DuplicateId;
+import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.base.RecentIdCache;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

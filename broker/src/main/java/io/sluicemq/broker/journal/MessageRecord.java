@@ -1,9 +1,9 @@
 package io.sluicemq.broker.journal;
 
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.DuplicateId;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

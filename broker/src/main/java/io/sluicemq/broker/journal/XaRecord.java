@@ -1,6 +1,6 @@
 package io.sluicemq.broker.journal;
 
-import io.sluicemq.api.XaId;
+import io.sluicemq.api.session.XaId;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;

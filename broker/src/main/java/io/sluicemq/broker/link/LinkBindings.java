@@ -1,9 +1,9 @@
 package io.sluicemq.broker.link;
 
-import io.sluicemq.api.AddressOperations;
-import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.link.LinkInterest;
 import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.broker.capacity.AddressPattern;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.routing.Binding;

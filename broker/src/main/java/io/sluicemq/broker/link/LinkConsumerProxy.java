@@ -2,7 +2,7 @@ package io.sluicemq.broker.link;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.link.LinkConsumerHandle;
 import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.api.link.LinkConsumerTarget;

@@ -2,12 +2,12 @@ package io.sluicemq.broker.link;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.Permission;
-import io.sluicemq.api.TopologyOperations;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
-import io.sluicemq.api.VirtualHostPermissions;
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.link.LinkInterest;
 import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;

@@ -1,8 +1,8 @@
 package io.sluicemq.broker.link;
 
-import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.link.LinkInterest;
 import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;

@@ -1,10 +1,10 @@
 package io.sluicemq.broker.link;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.Producer;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.RoutingResult;

@@ -1,10 +1,10 @@
 package io.sluicemq.broker.link;
 
-import io.sluicemq.api.SubscriptionInfo;
-import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.link.QueueDemand;
 import io.sluicemq.api.link.QueueWatchSpec;
+import io.sluicemq.api.topology.SubscriptionInfo;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;

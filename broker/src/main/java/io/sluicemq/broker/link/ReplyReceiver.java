@@ -2,10 +2,10 @@ package io.sluicemq.broker.link;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.Producer;
 import io.sluicemq.api.link.InboundStream;
 import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
 
 /**

@@ -1,13 +1,13 @@
 package io.sluicemq.broker.link;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.Producer;
 import io.sluicemq.api.link.InboundStream;
 import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;

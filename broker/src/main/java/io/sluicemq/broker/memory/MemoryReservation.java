@@ -1,6 +1,6 @@
 package io.sluicemq.broker.memory;
 
-import io.sluicemq.api.ProducerOperations.Reservation;
+import io.sluicemq.api.producer.ProducerOperations.Reservation;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 

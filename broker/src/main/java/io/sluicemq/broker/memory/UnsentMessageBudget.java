@@ -1,6 +1,6 @@
 package io.sluicemq.broker.memory;
 
-import io.sluicemq.api.OutputHold;
+import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.metrics.LoopCounters;

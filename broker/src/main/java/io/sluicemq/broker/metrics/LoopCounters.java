@@ -1,6 +1,6 @@
 package io.sluicemq.broker.metrics;
 
-import io.sluicemq.api.RemovalReason;
+import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.broker.queue.pending.RemovalCounts;
 
 /** One loop's share of the {@link BrokerCounters}, owned by that loop. A share may be negative; the sum is not. */

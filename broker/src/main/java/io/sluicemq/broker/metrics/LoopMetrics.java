@@ -1,9 +1,9 @@
 package io.sluicemq.broker.metrics;
 
 import io.sluicemq.api.ConfirmMetrics;
-import io.sluicemq.api.RemovalReason;
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
+import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;

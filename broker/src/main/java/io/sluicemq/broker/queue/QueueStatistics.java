@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue;
 
-import io.sluicemq.api.RemovalReason;
 import io.sluicemq.api.admin.MessageRates;
+import io.sluicemq.api.message.RemovalReason;
 import java.util.Map;
 
 /**

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.recovery;
 
-import io.sluicemq.api.DuplicateId;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.recovery;
 
-import io.sluicemq.api.MessageFilter;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.function.Function;

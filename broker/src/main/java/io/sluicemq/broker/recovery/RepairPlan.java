@@ -1,7 +1,7 @@
 package io.sluicemq.broker.recovery;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.JournalRecordType;

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.routing;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
 import java.lang.ref.WeakReference;
 import java.util.List;
 import java.util.Map;

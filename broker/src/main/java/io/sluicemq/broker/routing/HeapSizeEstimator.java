@@ -1,6 +1,6 @@
 package io.sluicemq.broker.routing;
 
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.LongString;
 import java.math.BigDecimal;

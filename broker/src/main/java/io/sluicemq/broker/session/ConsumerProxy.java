@@ -2,10 +2,10 @@ package io.sluicemq.broker.session;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;

@@ -1,10 +1,10 @@
 package io.sluicemq.broker.session;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.ConsumerOperations.ReplyAddress;
-import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
+import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 
 /** A direct reply-to address, which delivers to its consumer without a queue. Owned by the session's loop. */

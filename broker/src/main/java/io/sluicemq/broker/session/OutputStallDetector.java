@@ -1,6 +1,6 @@
 package io.sluicemq.broker.session;
 
-import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;

@@ -3,7 +3,7 @@ package io.sluicemq.broker.session;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.TopologyOperations.QueueLocks;
+import io.sluicemq.api.topology.TopologyOperations.QueueLocks;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;

@@ -1,9 +1,9 @@
 package io.sluicemq.broker.session;
 
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
-import io.sluicemq.api.VirtualHostPermissions;
+import io.sluicemq.api.auth.VirtualHostPermissions;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;

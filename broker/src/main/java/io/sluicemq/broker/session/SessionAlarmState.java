@@ -1,7 +1,7 @@
 package io.sluicemq.broker.session;
 
-import io.sluicemq.api.Broker.SessionSpec;
-import io.sluicemq.api.SessionListener;
+import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.alarm.ResourceAlarmMonitor;

@@ -1,10 +1,10 @@
 package io.sluicemq.broker.session;
 
-import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.ConnectionMemory;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.broker.routing.HeapSizeEstimator;

@@ -1,11 +1,11 @@
 package io.sluicemq.broker.session;
 
-import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;

@@ -1,8 +1,8 @@
 package io.sluicemq.broker.transaction;
 
-import io.sluicemq.api.DuplicateId;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.vhost;
 
-import io.sluicemq.api.MessageFilter;
-import io.sluicemq.api.TopologyOperations.BindingSpec;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.Binding;

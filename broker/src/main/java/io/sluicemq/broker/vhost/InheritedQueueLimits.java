@@ -1,6 +1,6 @@
 package io.sluicemq.broker.vhost;
 
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.AddressLimits;

@@ -2,8 +2,8 @@ package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.RoutingArguments;
 import java.util.HashMap;

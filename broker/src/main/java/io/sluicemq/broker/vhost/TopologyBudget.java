@@ -1,6 +1,6 @@
 package io.sluicemq.broker.vhost;
 
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.broker.queue.options.QueueOptions;

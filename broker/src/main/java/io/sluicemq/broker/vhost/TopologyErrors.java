@@ -2,7 +2,7 @@ package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.broker.routing.ExchangeType;
 import io.sluicemq.broker.routing.RoutingTableUpdateError;
 

@@ -1,12 +1,12 @@
 package io.sluicemq.broker.vhost;
 
-import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.DeadLetterSettings;
-import io.sluicemq.api.MessageFilter;
-import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.ResourceQuotas;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.auth.ResourceQuotas;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.DeadLetterSettings;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;

@@ -1,12 +1,12 @@
 package io.sluicemq.broker.xa;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.ConnectionMemory;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.XaId;
-import io.sluicemq.api.XaResult;
-import io.sluicemq.api.XaSession;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.ConnectionMemory;
+import io.sluicemq.api.session.XaId;
+import io.sluicemq.api.session.XaResult;
+import io.sluicemq.api.session.XaSession;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.transaction.LocalTransaction;

@@ -1,11 +1,11 @@
 package io.sluicemq.broker.xa;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.XaId;
-import io.sluicemq.api.XaResult;
-import io.sluicemq.api.XaResult.Code;
-import io.sluicemq.api.XaSession;
 import io.sluicemq.api.admin.XaBranchView;
+import io.sluicemq.api.session.XaId;
+import io.sluicemq.api.session.XaResult;
+import io.sluicemq.api.session.XaResult.Code;
+import io.sluicemq.api.session.XaSession;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;

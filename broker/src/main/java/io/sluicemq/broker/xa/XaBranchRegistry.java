@@ -2,11 +2,11 @@ package io.sluicemq.broker.xa;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.XaId;
-import io.sluicemq.api.XaResult;
-import io.sluicemq.api.XaResult.Code;
-import io.sluicemq.api.XaSession.StartMode;
 import io.sluicemq.api.admin.XaBranchView;
+import io.sluicemq.api.session.XaId;
+import io.sluicemq.api.session.XaResult;
+import io.sluicemq.api.session.XaResult.Code;
+import io.sluicemq.api.session.XaSession.StartMode;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;

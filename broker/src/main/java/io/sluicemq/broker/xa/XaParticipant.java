@@ -1,10 +1,10 @@
 package io.sluicemq.broker.xa;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.XaId;
-import io.sluicemq.api.XaResult;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.XaId;
+import io.sluicemq.api.session.XaResult;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.Queue;

@@ -3,7 +3,7 @@ package io.sluicemq.broker.capacity;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.api.DeadLetterSettings;
+import io.sluicemq.api.topology.DeadLetterSettings;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;

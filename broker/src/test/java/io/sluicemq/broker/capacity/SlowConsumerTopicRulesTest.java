@@ -2,7 +2,7 @@ package io.sluicemq.broker.capacity;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ConsumerTarget.DisconnectScope;
+import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.capacity.SlowConsumerTopicRules.TopicRule;
 import java.util.ArrayList;
 import java.util.List;

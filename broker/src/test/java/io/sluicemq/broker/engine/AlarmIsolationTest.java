@@ -4,10 +4,10 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static io.sluicemq.broker.engine.TestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.BrokerSession.Transaction;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Message;
 import io.sluicemq.api.admin.ResourceHolderView;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import java.util.List;
 import java.util.Map;

@@ -2,19 +2,19 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.Permission;
-import io.sluicemq.api.TopologyOperations.BindingSpec;
-import io.sluicemq.api.TopologyOperations.ExchangeSpec;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
-import io.sluicemq.api.TopologyOperations.QueueStatus;
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.UserPrincipal;
-import io.sluicemq.api.VirtualHostPermissions;
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.auth.VirtualHostPermissions;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -238,9 +238,9 @@ class AuthorizationTest {
         assertRefused(client.<Delivery>asks(reply -> client.client.get("q", true, reply)), Permission.READ, "q");
         assertRefused(client.<Long>asks(reply -> client.client.purgeQueue("q", reply)), Permission.READ, "q");
         var consumer = new TestConsumer(client);
-        var spec = new io.sluicemq.api.ConsumerSpec("q", "tag", true, false, false, 0, false, 0, Map.of());
+        var spec = new io.sluicemq.api.consumer.ConsumerSpec("q", "tag", true, false, false, 0, false, 0, Map.of());
         assertRefused(
-                client.<io.sluicemq.api.ConsumerHandle>asks(reply -> client.client.subscribe(spec, consumer, reply)),
+                client.<io.sluicemq.api.consumer.ConsumerHandle>asks(reply -> client.client.subscribe(spec, consumer, reply)),
                 Permission.READ, "q");
         may(Set.of(), Set.of(), Set.of("q"));
         assertThat(client.gets("q")).isNull();

@@ -4,12 +4,12 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.blocking.BlockingEpisode;
 import io.sluicemq.api.blocking.BlockingEpisode.Note;
 import io.sluicemq.api.blocking.BlockingEpisode.Subject;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
 import io.sluicemq.api.blocking.BlockingHistory;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.AddressSettings;

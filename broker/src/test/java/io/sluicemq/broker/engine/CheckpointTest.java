@@ -4,9 +4,9 @@ import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.store.Journal;

@@ -3,8 +3,8 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.capacity.AddressSettings.Rule;

@@ -6,10 +6,10 @@ import static io.sluicemq.broker.engine.TestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;

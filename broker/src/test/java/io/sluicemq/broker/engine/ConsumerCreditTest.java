@@ -3,10 +3,10 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.ConsumerSpec.CreditMode;
-import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.ConsumerSpec.CreditMode;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
@@ -192,7 +192,7 @@ class ConsumerCreditTest {
     @Test
     void shouldCompleteADrainWhenNoMessageMatches() {
         TestConsumer noLocal = client.consumes(limited("q", false, true, 0, 0));
-        client.publishes(new io.sluicemq.api.Message(
+        client.publishes(new io.sluicemq.api.message.Message(
                 TestBroker.TestFormat.INSTANCE, "", "q", List.of(), new byte[0], new byte[1], false, 0, -1,
                 client.client));
         limits(noLocal, 5);

@@ -3,12 +3,12 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.ConsumerSpec.CreditMode;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.ConsumerSpec.CreditMode;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;

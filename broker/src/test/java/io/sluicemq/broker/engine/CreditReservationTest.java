@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.AddressSettings;

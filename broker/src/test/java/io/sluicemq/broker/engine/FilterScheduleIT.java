@@ -3,10 +3,10 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.engine.ConsumerFilterTest.Every;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;

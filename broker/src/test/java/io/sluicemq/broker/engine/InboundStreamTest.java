@@ -3,9 +3,9 @@ package io.sluicemq.broker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Message;
 import io.sluicemq.api.admin.PolicyDefinition;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressPolicy;
 import io.sluicemq.broker.capacity.AddressSettings;

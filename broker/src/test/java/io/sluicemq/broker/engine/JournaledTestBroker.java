@@ -1,7 +1,7 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.confirm.CompletionParticipant;

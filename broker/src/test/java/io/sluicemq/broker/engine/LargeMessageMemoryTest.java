@@ -3,9 +3,9 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import java.util.ArrayList;

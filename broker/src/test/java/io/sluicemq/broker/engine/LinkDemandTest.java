@@ -2,16 +2,16 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.link.DemandSource;
 import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.link.QueueDemand;
 import io.sluicemq.api.link.QueueWatchSpec;
 import io.sluicemq.api.link.QueueWatchSpec.Detail;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import java.nio.charset.StandardCharsets;

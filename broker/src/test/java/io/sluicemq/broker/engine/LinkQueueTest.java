@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.link.InboundStream;
 import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.api.link.LinkInterest;
 import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import java.util.List;

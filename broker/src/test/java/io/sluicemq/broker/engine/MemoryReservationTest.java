@@ -2,7 +2,7 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ProducerOperations.Reservation;
+import io.sluicemq.api.producer.ProducerOperations.Reservation;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;

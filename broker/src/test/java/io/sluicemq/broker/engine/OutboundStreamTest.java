@@ -3,7 +3,7 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;

@@ -3,8 +3,8 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.capacity.AddressSettings.Rule;
@@ -68,7 +68,7 @@ class PagedExchangeTest {
             delivery.settle(Outcome.ACCEPTED);
         };
         client.subscribes(
-                new io.sluicemq.api.ConsumerSpec(queue, "t", false, false, false, 10, false, 0, Map.of()), consumer);
+                new io.sluicemq.api.consumer.ConsumerSpec(queue, "t", false, false, false, 10, false, 0, Map.of()), consumer);
         assertThat(consumer.texts()).containsExactlyElementsOf(
                 IntStream.range(0, MESSAGES).mapToObj(i -> "m" + i).toList());
     }

@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;

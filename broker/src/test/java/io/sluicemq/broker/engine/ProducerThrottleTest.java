@@ -4,9 +4,9 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Producer;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import java.util.ArrayList;
@@ -169,7 +169,7 @@ class ProducerThrottleTest {
         for (String queue : List.of("a", "b", "c")) {
             publisher.declares(queue, Map.of());
             publisher.<Void>asks(reply -> publisher.client.bind(
-                    new io.sluicemq.api.BrokerSession.BindingSpec("amq.fanout", queue, false, "", Map.of()), reply))
+                    new io.sluicemq.api.session.BrokerSession.BindingSpec("amq.fanout", queue, false, "", Map.of()), reply))
                     .result();
         }
         taker.consumes("a", 1);

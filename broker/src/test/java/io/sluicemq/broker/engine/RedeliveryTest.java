@@ -2,11 +2,11 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.RedeliveryBackoff;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;

@@ -2,8 +2,8 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.RemovalReason;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueStatistics;

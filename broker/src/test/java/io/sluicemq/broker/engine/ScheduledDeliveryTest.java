@@ -3,10 +3,10 @@ package io.sluicemq.broker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.capacity.AddressSettings.Rule;
@@ -253,7 +253,7 @@ class ScheduledDeliveryTest {
             delivery.settle(Outcome.ACCEPTED);
         };
         client.subscribes(
-                new io.sluicemq.api.ConsumerSpec("q", "", false, false, false, 10, false, 0, Map.of()), consumer);
+                new io.sluicemq.api.consumer.ConsumerSpec("q", "", false, false, false, 10, false, 0, Map.of()), consumer);
         assertThat(consumer.texts()).hasSize(500).isEqualTo(
                 java.util.stream.IntStream.range(0, 500).mapToObj(i -> i + large).toList());
         assertNothingIsLeft();

@@ -8,10 +8,10 @@ import static io.sluicemq.broker.engine.SlowConsumerTestBroker.count;
 import static io.sluicemq.broker.engine.SlowConsumerTestBroker.rule;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.capacity.SlowConsumerPolicy;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import java.util.ArrayList;

@@ -8,9 +8,9 @@ import static io.sluicemq.broker.engine.SlowConsumerTestBroker.rule;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.RedeliveryBackoff;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.AddressSettings;

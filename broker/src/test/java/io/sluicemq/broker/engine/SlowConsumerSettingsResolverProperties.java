@@ -2,8 +2,8 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.ConsumerTarget.DisconnectScope;
+import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.capacity.SlowConsumerPolicy;
 import io.sluicemq.broker.capacity.SlowConsumerSettings;

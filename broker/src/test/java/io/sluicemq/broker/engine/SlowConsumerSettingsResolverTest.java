@@ -8,7 +8,7 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.turbo.TurboFilter;
 import ch.qos.logback.core.spi.FilterReply;
-import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.capacity.SlowConsumerPolicy;

@@ -1,11 +1,11 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.ConsumerTarget.DisconnectScope;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.capacity.SlowConsumerPolicy;

@@ -9,7 +9,7 @@ import static io.sluicemq.broker.engine.SlowConsumerTestBroker.count;
 import static io.sluicemq.broker.engine.SlowConsumerTestBroker.rule;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ConsumerTarget.DisconnectScope;
+import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.capacity.SlowConsumerPolicy;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;

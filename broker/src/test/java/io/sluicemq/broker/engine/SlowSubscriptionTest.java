@@ -9,8 +9,8 @@ import static io.sluicemq.broker.engine.SlowConsumerTestBroker.rule;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.capacity.SlowConsumerPolicy;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.testkit.LogCapture;

@@ -1,19 +1,19 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.SessionListener;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
@@ -190,7 +190,7 @@ class TestBroker {
         }
 
         @Override
-        public List<io.sluicemq.api.DeadLetterEvent> senderSuppliedDeaths(Message message) {
+        public List<io.sluicemq.api.message.DeadLetterEvent> senderSuppliedDeaths(Message message) {
             return List.of();
         }
 
@@ -327,9 +327,9 @@ class TestBroker {
 
         /** Subscribes the consumer; its handle is set before the first delivery. */
         TestConsumer subscribes(ConsumerSpec spec, TestConsumer consumer) {
-            RecordingCallback<io.sluicemq.api.ConsumerHandle> answer = new RecordingCallback<>() {
+            RecordingCallback<io.sluicemq.api.consumer.ConsumerHandle> answer = new RecordingCallback<>() {
                 @Override
-                public void onSuccess(io.sluicemq.api.ConsumerHandle port) {
+                public void onSuccess(io.sluicemq.api.consumer.ConsumerHandle port) {
                     super.onSuccess(port);
                     consumer.port = port;
                 }
@@ -377,7 +377,7 @@ class TestBroker {
     static class TestConsumer implements ConsumerTarget {
         final TestClient client;
         final List<Delivery> deliveries = new ArrayList<>();
-        io.sluicemq.api.ConsumerHandle port;
+        io.sluicemq.api.consumer.ConsumerHandle port;
         int creditWanted;
         int creditReturned;
         String cancelledFor;

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Producer;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import java.util.ArrayList;
 import java.util.List;

@@ -3,9 +3,9 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Delivery.Outcome;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.TrafficSample;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.history.TrafficHistory;

@@ -2,8 +2,8 @@ package io.sluicemq.broker.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.LongString;
 import io.sluicemq.api.value.Timestamp;

@@ -1,8 +1,8 @@
 package io.sluicemq.broker.journal;
 
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
 import java.util.List;
 import java.util.Map;
 

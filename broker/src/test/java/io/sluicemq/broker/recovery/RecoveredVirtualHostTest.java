@@ -2,7 +2,7 @@ package io.sluicemq.broker.recovery;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.journal.TopologyRecord.Bound;
 import java.util.Map;
 import org.junit.jupiter.api.Test;

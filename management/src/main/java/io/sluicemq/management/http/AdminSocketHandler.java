@@ -1,10 +1,10 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.UserPrincipal;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.management.AdminSocket;

@@ -1,7 +1,7 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.users.AdminRole;
 import java.net.URLDecoder;
 import java.net.URLEncoder;

@@ -1,9 +1,9 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.ConnectionDetails;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.ConsumerView;
+import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.users.AdminRole;
 import java.util.Comparator;
 import java.util.List;

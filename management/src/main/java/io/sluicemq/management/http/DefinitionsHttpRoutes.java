@@ -1,13 +1,13 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.TopologyOperations;
-import io.sluicemq.api.TopologyOperations.BindingSpec;
-import io.sluicemq.api.TopologyOperations.ExchangeSpec;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.AdminRole;
 import java.util.Collection;
 import java.util.List;

@@ -1,12 +1,12 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.TopologyOperations.BindingSpec;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.VirtualHostMetadata;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserDefinition;

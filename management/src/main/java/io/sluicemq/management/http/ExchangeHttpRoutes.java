@@ -1,10 +1,10 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.ProvisioningAdmin;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.users.AdminRole;
 import java.util.Comparator;
 import java.util.List;

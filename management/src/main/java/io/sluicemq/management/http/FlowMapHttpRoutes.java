@@ -1,8 +1,5 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.AddressOperations;
-import io.sluicemq.api.ConnectionDetails;
-import io.sluicemq.api.TopologyOperations.BindingSpec;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ConnectionView;
@@ -12,6 +9,9 @@ import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.BrokerSnapshotCache.QueueSummary;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.auth.Authenticator.Peer;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;

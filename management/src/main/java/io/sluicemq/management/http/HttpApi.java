@@ -1,11 +1,11 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;

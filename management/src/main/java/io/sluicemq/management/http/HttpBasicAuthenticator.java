@@ -1,10 +1,10 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.auth.Authenticator.Peer;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.SecureRandom;

@@ -1,6 +1,6 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.base.LogEvent;
 import java.io.IOException;
 import java.io.InputStream;

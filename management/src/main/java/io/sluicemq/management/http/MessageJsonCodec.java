@@ -1,10 +1,10 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.PortableMessage;
-import io.sluicemq.api.PortableMessage.Property;
 import io.sluicemq.api.admin.AdminPublishRequest;
 import io.sluicemq.api.admin.MessageView;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Binary;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;

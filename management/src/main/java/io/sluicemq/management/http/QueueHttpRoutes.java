@@ -1,7 +1,6 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerAdmin.GetMode;
 import io.sluicemq.api.admin.MessageMoveResult;
@@ -11,6 +10,7 @@ import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.BrokerSnapshotCache.SortEntry;
 import java.util.Comparator;

@@ -1,11 +1,11 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.api.XaId;
-import io.sluicemq.api.XaResult;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.XaBranchView;
 import io.sluicemq.api.admin.XaBranchView.Action;
+import io.sluicemq.api.session.XaId;
+import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;

@@ -4,12 +4,12 @@ import static io.sluicemq.management.metrics.MetricDefinition.counter;
 import static io.sluicemq.management.metrics.MetricDefinition.gauge;
 import static io.sluicemq.management.metrics.MetricDefinition.histogram;
 
-import io.sluicemq.api.RemovalReason;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
+import io.sluicemq.api.message.RemovalReason;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ToDoubleFunction;

@@ -3,7 +3,7 @@ package io.sluicemq.management.http;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.api.Authenticator.Peer;
+import io.sluicemq.api.auth.Authenticator.Peer;
 import java.util.HashMap;
 import java.util.Map;
 import org.junit.jupiter.api.Test;

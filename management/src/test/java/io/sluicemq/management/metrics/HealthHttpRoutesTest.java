@@ -2,12 +2,12 @@ package io.sluicemq.management.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.management.http.ApiResponse;
 import io.sluicemq.management.http.HttpApi;

@@ -1,7 +1,7 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.DeadLetterSettings;
+import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.Option;

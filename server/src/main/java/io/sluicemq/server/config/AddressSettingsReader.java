@@ -1,6 +1,6 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.RedeliveryBackoff;
+import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSectionList;

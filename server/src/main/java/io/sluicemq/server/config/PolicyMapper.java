@@ -1,8 +1,8 @@
 package io.sluicemq.server.config;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.admin.PolicyDefinition;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.capacity.AddressPolicy;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;

@@ -1,6 +1,6 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.selector.InvalidSelectorException;
 import io.sluicemq.selector.SelectorCompiler;
 

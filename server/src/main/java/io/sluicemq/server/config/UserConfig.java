@@ -1,7 +1,7 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.VirtualHostPermissions;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.security.HashedPassword;

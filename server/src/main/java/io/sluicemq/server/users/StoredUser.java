@@ -1,6 +1,6 @@
 package io.sluicemq.server.users;
 
-import io.sluicemq.api.UserAccess;
+import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserLimits;

@@ -1,7 +1,7 @@
 package io.sluicemq.server.users;
 
-import io.sluicemq.api.Authenticator.Peer;
 import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.assertj.core.api.Assertions.within;
 
-import io.sluicemq.api.DeadLetterSettings;
-import io.sluicemq.api.RedeliveryBackoff;
+import io.sluicemq.api.topology.DeadLetterSettings;
+import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.HostPort;

@@ -3,7 +3,7 @@ package io.sluicemq.server.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.api.ConsumerTarget.DisconnectScope;
+import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.broker.capacity.AddressSettings;

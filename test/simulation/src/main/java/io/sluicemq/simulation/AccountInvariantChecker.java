@@ -1,6 +1,6 @@
 package io.sluicemq.simulation;
 
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.BoundedUsage;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressLimits;

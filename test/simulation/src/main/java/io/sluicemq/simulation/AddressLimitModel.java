@@ -1,8 +1,8 @@
 package io.sluicemq.simulation;
 
-import io.sluicemq.api.ConsumerTarget.DisconnectScope;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.RedeliveryBackoff;
+import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.base.BoundedUsage;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressLimits;

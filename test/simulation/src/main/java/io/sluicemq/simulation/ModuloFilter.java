@@ -1,7 +1,7 @@
 package io.sluicemq.simulation;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
 
 /** Matches message ids with the given remainder. */
 record ModuloFilter(int remainder) implements MessageFilter {

@@ -1,14 +1,14 @@
 package io.sluicemq.simulation;
 
-import io.sluicemq.api.Broker.SessionSpec;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.SessionListener;
-import io.sluicemq.api.TopologyOperations.QueueStatus;
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;

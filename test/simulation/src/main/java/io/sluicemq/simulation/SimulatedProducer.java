@@ -1,7 +1,7 @@
 package io.sluicemq.simulation;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Producer;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.engine.EngineInspector.BlockedRequestView;
 import io.sluicemq.testkit.ManualLoop;

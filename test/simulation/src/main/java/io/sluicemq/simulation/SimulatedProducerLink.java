@@ -1,7 +1,7 @@
 package io.sluicemq.simulation;
 
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.ProducerCredits;
+import io.sluicemq.api.producer.ProducerCredits;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.testkit.ManualLoop;
 
 /** Sends to one address and tracks credit as a protocol would. Owned by the client's loop. */

@@ -1,6 +1,6 @@
 package io.sluicemq.simulation;
 
-import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.store.disk.Disk;

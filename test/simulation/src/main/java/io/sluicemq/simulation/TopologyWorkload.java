@@ -1,6 +1,6 @@
 package io.sluicemq.simulation;
 
-import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.session.BrokerSession;
 import java.util.List;
 import java.util.Map;
 

@@ -2,9 +2,9 @@ package io.sluicemq.testkit;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
-import io.sluicemq.api.Authenticator;
-import io.sluicemq.api.ProtocolEngine;
-import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
 
 /** An in-memory connection that captures a protocol engine's output and delivers test input synchronously. */
 public final class FakeTransportConnection implements TransportConnection {

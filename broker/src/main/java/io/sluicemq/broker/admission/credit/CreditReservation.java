@@ -1,12 +1,12 @@
 package io.sluicemq.broker.admission.credit;
 
-import io.sluicemq.api.BlockedReason;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.Producer;
-import io.sluicemq.api.ProducerCredits;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;

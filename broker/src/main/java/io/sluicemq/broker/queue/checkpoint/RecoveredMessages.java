@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.checkpoint;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;

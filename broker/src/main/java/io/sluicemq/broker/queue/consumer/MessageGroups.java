@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.consumer;
 
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.broker.queue.entry.QueueConsumer;

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.consumer;
 
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.ArrayDeque;

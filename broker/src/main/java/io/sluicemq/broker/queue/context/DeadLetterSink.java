@@ -1,8 +1,8 @@
 package io.sluicemq.broker.queue.context;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
 
 /** Receives the messages that one queue dead-letters. Called on the queue's loop. */
 public interface DeadLetterSink {

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.context;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.index.PagedIndex;

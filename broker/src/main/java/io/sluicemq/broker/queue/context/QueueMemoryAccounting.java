@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.context;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.OutputHold;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
 
 /** Counts the message memory that queues use, and tells them when to page. Called on the queue's loop. */

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.context;
 
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.RemovalReason;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.RemovalReason;
 
 /** Records queue activity in the broker's metrics. Called on the queue's loop. */
 public interface QueueMetricsRecorder {

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.dispatch;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.OutputHold;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.consumer.QueueConsumers;
 import io.sluicemq.broker.queue.context.QueueContext;

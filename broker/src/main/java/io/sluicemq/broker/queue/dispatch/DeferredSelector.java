@@ -1,8 +1,8 @@
 package io.sluicemq.broker.queue.dispatch;
 
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.MessageFilter;
-import io.sluicemq.api.RemovalReason;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueEntry;

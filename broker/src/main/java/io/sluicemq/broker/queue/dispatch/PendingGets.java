@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.dispatch;
 
-import io.sluicemq.api.OutputHold;
+import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.QueueContext;

@@ -1,10 +1,10 @@
 package io.sluicemq.broker.queue.enqueue;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageCapacityCharge;
-import io.sluicemq.api.Producer;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageCapacityCharge;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.consumer.QueueConsumers;

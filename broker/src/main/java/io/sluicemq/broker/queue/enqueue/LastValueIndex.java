@@ -1,8 +1,8 @@
 package io.sluicemq.broker.queue.enqueue;
 
-import io.sluicemq.api.DuplicateId;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.RemovalReason;
+import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.context.QueueJournal;

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.entry;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageCapacityCharge;
 
 /** A message that a transaction adds to its queues. It does not change after the commit, so any loop may read it. */
 public interface CommittedMessage {

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.entry;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.broker.journal.XaRecord;
 
 /** One queue's reference to a message that a prepared XA branch sends. Owned by the queue's loop. */

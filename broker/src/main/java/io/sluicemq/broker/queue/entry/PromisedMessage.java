@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.entry;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageCapacityCharge;
 
 /** A resident message for one queue that promises capacity outside a transaction. */
 public record PromisedMessage(Message message, long position, int recordShare) implements CommittedMessage {

@@ -1,10 +1,10 @@
 package io.sluicemq.broker.queue.entry;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.DeliveryConstraint;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.DeliveryConstraint;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.base.Loop;
 import java.util.function.Consumer;
 

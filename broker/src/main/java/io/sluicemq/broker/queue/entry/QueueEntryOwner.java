@@ -1,9 +1,9 @@
 package io.sluicemq.broker.queue.entry;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.DeliveryConstraint;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.DeliveryConstraint;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.function.Consumer;

@@ -1,8 +1,8 @@
 package io.sluicemq.broker.queue.entry;
 
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.DeliveryConstraint;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.DeliveryConstraint;
+import io.sluicemq.api.message.Message;
 
 /** Allows one message of a queue. Its sequence number is unique within its priority, and survives paging. */
 record SameMessageConstraint(long queueId, int priority, long sequence) implements DeliveryConstraint {

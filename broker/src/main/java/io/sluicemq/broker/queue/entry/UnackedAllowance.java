@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.entry;
 
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 
 /**

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.entry;
 
-import io.sluicemq.api.OutputHold;
+import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
 

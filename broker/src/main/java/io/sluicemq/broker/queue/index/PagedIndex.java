@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.index;
 
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.nio.ByteBuffer;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.index;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageCapacityCharge;
 import java.nio.ByteBuffer;
 
 /** A message with a future delivery time; only an index entry if it is in the journal. */

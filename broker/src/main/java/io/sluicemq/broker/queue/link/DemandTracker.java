@@ -1,10 +1,10 @@
 package io.sluicemq.broker.queue.link;
 
-import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.link.DemandSource;
 import io.sluicemq.api.link.QueueDemand;
 import io.sluicemq.api.link.QueueWatchSpec;
 import io.sluicemq.api.link.QueueWatchSpec.Detail;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.consumer.QueueConsumers;

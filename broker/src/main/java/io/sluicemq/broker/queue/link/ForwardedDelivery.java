@@ -1,9 +1,9 @@
 package io.sluicemq.broker.queue.link;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
 import io.sluicemq.api.link.LinkDelivery;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.List;

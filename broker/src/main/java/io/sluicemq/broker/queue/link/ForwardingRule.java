@@ -1,8 +1,8 @@
 package io.sluicemq.broker.queue.link;
 
-import io.sluicemq.api.Message;
 import io.sluicemq.api.link.DemandSource;
 import io.sluicemq.api.link.LinkConsumerSpec;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;

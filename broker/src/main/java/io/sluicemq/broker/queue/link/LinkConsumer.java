@@ -2,11 +2,11 @@ package io.sluicemq.broker.queue.link;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.api.link.LinkConsumerTarget;
+import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.LinkRecord;

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.link;
 
-import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.LinkRecord;

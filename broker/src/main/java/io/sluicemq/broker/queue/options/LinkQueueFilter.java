@@ -1,8 +1,8 @@
 package io.sluicemq.broker.queue.options;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.SnapshotRef;
 import java.util.function.Predicate;
 

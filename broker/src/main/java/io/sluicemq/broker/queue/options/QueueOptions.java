@@ -2,13 +2,13 @@ package io.sluicemq.broker.queue.options;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.DeadLetterSettings;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
-import io.sluicemq.api.RedeliveryBackoff;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.topology.DeadLetterSettings;
+import io.sluicemq.api.topology.RedeliveryBackoff;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Map;
 import java.util.function.Function;
 

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.paging;
 
-import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import org.agrona.collections.Long2ObjectHashMap;

@@ -1,9 +1,9 @@
 package io.sluicemq.broker.queue.paging;
 
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageCapacityCharge;
-import io.sluicemq.api.RemovalReason;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageCapacityCharge;
+import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;

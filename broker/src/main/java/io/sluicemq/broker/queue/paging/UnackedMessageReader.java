@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.paging;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.OutputHold;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.QueueContext;

@@ -1,9 +1,9 @@
 package io.sluicemq.broker.queue.pending;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageCapacityCharge;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;

@@ -1,10 +1,10 @@
 package io.sluicemq.broker.queue.pending;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageCapacityCharge;
-import io.sluicemq.api.RemovalReason;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageCapacityCharge;
+import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;

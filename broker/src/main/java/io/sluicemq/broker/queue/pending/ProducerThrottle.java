@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.pending;
 
-import io.sluicemq.api.Producer;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.Collections;

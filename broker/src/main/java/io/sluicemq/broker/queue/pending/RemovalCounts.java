@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.pending;
 
-import io.sluicemq.api.RemovalReason;
+import io.sluicemq.api.message.RemovalReason;
 import java.util.EnumMap;
 import java.util.Map;
 

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.QueueJournal;

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
-import io.sluicemq.api.ConsumerTarget;
+import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;

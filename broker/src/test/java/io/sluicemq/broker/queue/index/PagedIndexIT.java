@@ -2,7 +2,7 @@ package io.sluicemq.broker.queue.index;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

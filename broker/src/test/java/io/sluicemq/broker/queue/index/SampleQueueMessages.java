@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.index;
 
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 import java.util.List;
 
 /** Messages for tests that depend only on message sizes. */

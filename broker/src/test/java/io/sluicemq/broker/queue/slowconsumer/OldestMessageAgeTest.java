@@ -2,7 +2,7 @@ package io.sluicemq.broker.queue.slowconsumer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.ReadyMessages;

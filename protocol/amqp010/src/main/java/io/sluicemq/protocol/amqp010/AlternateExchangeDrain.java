@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp010;
 
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;
 import org.jspecify.annotations.Nullable;
 

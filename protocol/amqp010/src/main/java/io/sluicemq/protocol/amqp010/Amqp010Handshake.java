@@ -2,9 +2,9 @@ package io.sluicemq.protocol.amqp010;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.session.Broker;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp010;
 
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.StructType;
 import io.sluicemq.protocol.amqp010.message.TransferContent;

@@ -1,11 +1,11 @@
 package io.sluicemq.protocol.amqp010;
 
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.XaId;
-import io.sluicemq.api.XaResult;
-import io.sluicemq.api.XaSession;
-import io.sluicemq.api.XaSession.EndMode;
-import io.sluicemq.api.XaSession.StartMode;
+import io.sluicemq.api.session.XaId;
+import io.sluicemq.api.session.XaResult;
+import io.sluicemq.api.session.XaSession;
+import io.sluicemq.api.session.XaSession.EndMode;
+import io.sluicemq.api.session.XaSession.StartMode;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;

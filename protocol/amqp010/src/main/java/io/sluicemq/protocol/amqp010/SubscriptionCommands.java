@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp010;
 
-import io.sluicemq.api.ConnectionDetails;
-import io.sluicemq.api.ConsumerSpec;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import java.util.ArrayList;

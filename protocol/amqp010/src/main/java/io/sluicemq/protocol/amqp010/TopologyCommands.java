@@ -1,14 +1,14 @@
 package io.sluicemq.protocol.amqp010;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.TopologyOperations.BindingSpec;
-import io.sluicemq.api.TopologyOperations.BindingStatus;
-import io.sluicemq.api.TopologyOperations.ExchangeSpec;
-import io.sluicemq.api.TopologyOperations.QueueLocks;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
-import io.sluicemq.api.TopologyOperations.QueueStatus;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.BindingStatus;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueLocks;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;

@@ -3,7 +3,7 @@ package io.sluicemq.protocol.amqp010;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.netty.buffer.ByteBufUtil;
-import io.sluicemq.api.ConnectionDetails;
+import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.protocol.amqp010.codec.StructBuilder;
 import io.sluicemq.protocol.amqp010.codec.StructType;
 import java.util.Arrays;

@@ -1,14 +1,14 @@
 package io.sluicemq.protocol.amqp010;
 
-import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.ConsumerTarget.DisconnectScope;
-import io.sluicemq.api.Protocol;
-import io.sluicemq.api.SaslExchange;
-import io.sluicemq.api.SaslStep;
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.SaslExchange;
+import io.sluicemq.api.auth.SaslStep;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
+import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressSettings;

@@ -1,11 +1,11 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.Authenticator;
-import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;

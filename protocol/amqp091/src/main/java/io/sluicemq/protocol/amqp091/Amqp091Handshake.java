@@ -1,10 +1,10 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.TransportConnection;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ConnectionMethod;
 import io.sluicemq.protocol.amqp091.codec.FrameEncoder;

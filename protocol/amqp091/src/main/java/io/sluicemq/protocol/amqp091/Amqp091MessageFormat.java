@@ -1,10 +1,10 @@
 package io.sluicemq.protocol.amqp091;
 
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.PortableMessage;
 import io.sluicemq.api.admin.AdminPublishRequest;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp091;
 
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.message.MessageFilter;
 import java.time.Duration;
 import java.util.function.Function;
 

@@ -1,14 +1,14 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.ConsumerSpec.CreditMode;
-import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.DeliveryConstraint;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.ConsumerSpec.CreditMode;
+import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.consumer.DeliveryConstraint;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ChannelMethod;

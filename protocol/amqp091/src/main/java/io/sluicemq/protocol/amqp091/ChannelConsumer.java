@@ -1,10 +1,10 @@
 package io.sluicemq.protocol.amqp091;
 
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.ConsumerSpec.CreditMode;
-import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.DeliveryConstraint;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.ConsumerSpec.CreditMode;
+import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.common.connection.OutputScheduler;

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp091;
 
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
 import java.util.Collection;

@@ -2,9 +2,9 @@ package io.sluicemq.protocol.amqp091;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.TopologyOperations.BindingSpec;
-import io.sluicemq.api.TopologyOperations.QueueStatus;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ChannelMethod;
 import io.sluicemq.protocol.amqp091.codec.FrameEncoder;

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp091;
 
-import io.sluicemq.api.ConsumerOperations;
-import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.ConsumerOperations;
+import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.common.connection.OutputScheduler;

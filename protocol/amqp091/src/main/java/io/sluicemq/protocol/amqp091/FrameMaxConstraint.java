@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp091;
 
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.DeliveryConstraint;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.DeliveryConstraint;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 
 /**

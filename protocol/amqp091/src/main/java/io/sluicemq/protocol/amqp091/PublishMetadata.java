@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp091;
 
-import io.sluicemq.api.DuplicateId;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
 import io.sluicemq.protocol.amqp091.conversion.QpidProperties;

@@ -1,10 +1,10 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.TopologyOperations.BindingSpec;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
-import io.sluicemq.api.TopologyOperations.QueueStatus;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import java.util.List;
 import java.util.function.Consumer;

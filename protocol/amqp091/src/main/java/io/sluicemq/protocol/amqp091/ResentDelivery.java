@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.consumer.ReloadedDelivery;
 

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp091;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ConsumerOperations.ReplyAddress;
+import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.metrics.BrokerCounters;

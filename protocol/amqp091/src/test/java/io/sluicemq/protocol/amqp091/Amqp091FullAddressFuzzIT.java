@@ -3,7 +3,7 @@ package io.sluicemq.protocol.amqp091;
 import static io.sluicemq.protocol.amqp091.BlockedTestPublisher.KIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.BlockedReason;
+import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.protocol.amqp091.BlockedTestPublisher.Kind;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import java.util.ArrayList;

@@ -3,7 +3,7 @@ package io.sluicemq.protocol.amqp091;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Protocol;
+import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.amqp091.codec.FieldTable;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;

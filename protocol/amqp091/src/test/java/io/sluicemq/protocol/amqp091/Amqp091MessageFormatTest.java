@@ -2,8 +2,8 @@ package io.sluicemq.protocol.amqp091;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;

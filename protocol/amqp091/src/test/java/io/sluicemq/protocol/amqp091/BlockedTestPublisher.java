@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp091;
 
-import io.sluicemq.api.BlockedReason;
+import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;

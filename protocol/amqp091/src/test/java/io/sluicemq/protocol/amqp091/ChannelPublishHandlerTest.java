@@ -2,10 +2,10 @@ package io.sluicemq.protocol.amqp091;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
@@ -420,7 +420,7 @@ class ChannelPublishHandlerTest {
                 Amqp091TestPeer.message(1, "", "q", "two"),
                 RawFrames.queueDeclare(2, "q", out -> {}, true));
         assertThat(broker.published).isEmpty();
-        assertThat(delivery.outcome).isEqualTo(io.sluicemq.api.Delivery.Outcome.ACCEPTED);
+        assertThat(delivery.outcome).isEqualTo(io.sluicemq.api.consumer.Delivery.Outcome.ACCEPTED);
         assertThat(other.outcome).isNull();
         assertThat(broker.request()).isEqualTo(new StubBrokerSession.Find("queue", "q"));
 

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import java.util.List;
 import java.util.function.Consumer;

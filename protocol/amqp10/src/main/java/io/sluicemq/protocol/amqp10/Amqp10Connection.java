@@ -2,9 +2,9 @@ package io.sluicemq.protocol.amqp10;
 
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.TransportConnection;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;

@@ -1,12 +1,12 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.Authenticator;
-import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.TransportConnection;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;

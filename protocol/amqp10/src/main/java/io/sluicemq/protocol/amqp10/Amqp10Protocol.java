@@ -1,12 +1,12 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.Authenticator;
-import io.sluicemq.api.Broker;
-import io.sluicemq.api.Protocol;
-import io.sluicemq.api.ProtocolEngine;
-import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.common.connection.ConnectionLimits;

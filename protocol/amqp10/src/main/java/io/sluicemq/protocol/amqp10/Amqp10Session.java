@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp10;
 
-import io.sluicemq.api.ConnectionDetails;
+import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import org.apache.qpid.protonj2.types.security.SaslPerformative;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp10;
 
-import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;

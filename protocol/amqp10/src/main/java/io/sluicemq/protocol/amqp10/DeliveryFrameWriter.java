@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.OutputHold;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameWriter;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;

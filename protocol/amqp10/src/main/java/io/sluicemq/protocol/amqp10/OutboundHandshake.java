@@ -1,11 +1,11 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.Broker;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.link.SaslClientExchange;
+import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp10;
 
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.link.SaslClientExchange;
 import java.util.List;
 import java.util.function.Function;

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.Delivery;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 
 /** An unsettled delivery sent to the peer. Owned by the connection's event loop. */

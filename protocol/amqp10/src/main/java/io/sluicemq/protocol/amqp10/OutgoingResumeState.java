@@ -2,8 +2,8 @@ package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.nio.ByteBuffer;

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;

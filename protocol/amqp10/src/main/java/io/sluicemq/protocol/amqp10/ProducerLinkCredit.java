@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Producer;
-import io.sluicemq.api.ProducerCredits;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.producer.ProducerWindow;

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp10;
 
-import io.sluicemq.api.Broker;
+import io.sluicemq.api.session.Broker;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;

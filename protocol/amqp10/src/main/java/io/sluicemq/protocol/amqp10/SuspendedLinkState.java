@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.base.Loop;
 import java.nio.ByteBuffer;
 import java.util.List;

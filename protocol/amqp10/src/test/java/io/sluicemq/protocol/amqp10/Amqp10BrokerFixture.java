@@ -1,15 +1,15 @@
 package io.sluicemq.protocol.amqp10;
 
-import io.sluicemq.api.Broker.SessionSpec;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
-import io.sluicemq.api.SessionListener;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
-import io.sluicemq.api.TopologyOperations.QueueStatus;
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.lang.reflect.Proxy;
 import org.junit.jupiter.api.Test;

@@ -3,8 +3,8 @@ package io.sluicemq.protocol.amqp10;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.MutableLimit;
 import io.sluicemq.broker.capacity.AddressFullPolicy;

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.common;
 
-import io.sluicemq.api.Authenticator;
-import io.sluicemq.api.Broker;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.session.Broker;
 import io.sluicemq.base.LogRateLimiter;
 import java.util.concurrent.TimeUnit;
 

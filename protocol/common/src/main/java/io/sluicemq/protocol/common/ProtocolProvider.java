@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.common;
 
-import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.Protocol;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.transport.Protocol;
 
 /** Adds a protocol to the server, which then detects it on every listener. */
 public interface ProtocolProvider {

@@ -1,9 +1,9 @@
 package io.sluicemq.protocol.common;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.Protocol;
-import io.sluicemq.api.ProtocolEngine;
-import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.function.Function;

@@ -2,9 +2,9 @@ package io.sluicemq.protocol.common;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.consumer.CreditedConsumer;
 import java.nio.ByteBuffer;

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.Protocol;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.address.SubscriptionIdentity;

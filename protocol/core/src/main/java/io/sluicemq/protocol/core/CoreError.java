@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.core;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.DuplicateId;
+import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.protocol.common.ClientError;
 
 /** The content of an exception packet. Both dialects know all of these codes. */

@@ -1,11 +1,11 @@
 package io.sluicemq.protocol.core;
 
-import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.ConsumerOperations;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.consumer.ConsumerOperations;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.AddressResolver;
 import io.sluicemq.protocol.common.address.JmsDestination;

@@ -1,12 +1,12 @@
 package io.sluicemq.protocol.core;
 
-import io.sluicemq.api.BlockedReason;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.Producer;
-import io.sluicemq.api.ProducerCredits;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.ProducerCredits;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;

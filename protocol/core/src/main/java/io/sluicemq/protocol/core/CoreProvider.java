@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.core;
 
-import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.Protocol;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolProvider;
 import io.sluicemq.protocol.common.SignatureProtocol;

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.core;
 
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.protocol.core.codec.PacketReader;
 import io.sluicemq.protocol.core.codec.PacketType;
 import io.sluicemq.protocol.core.message.CoreHeader;

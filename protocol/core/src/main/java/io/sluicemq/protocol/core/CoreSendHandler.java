@@ -2,7 +2,7 @@ package io.sluicemq.protocol.core;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.core;
 
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.ConnectionDetails;
-import io.sluicemq.api.Delivery.Outcome;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.CommandQueue;

@@ -1,12 +1,12 @@
 package io.sluicemq.protocol.core;
 
-import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.MessageFilter;
-import io.sluicemq.api.SubscriptionInfo;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.SubscriptionInfo;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.JmsSourceResolver;

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.core;
 
-import io.sluicemq.api.XaId;
-import io.sluicemq.api.XaResult;
-import io.sluicemq.api.XaSession;
+import io.sluicemq.api.session.XaId;
+import io.sluicemq.api.session.XaResult;
+import io.sluicemq.api.session.XaSession;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.core.codec.PacketReader;
 import io.sluicemq.protocol.core.codec.PacketType;

@@ -1,13 +1,13 @@
 package io.sluicemq.protocol.openwire;
 
-import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.MessageFilter;
-import io.sluicemq.api.Permission;
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.JmsSourceResolver;

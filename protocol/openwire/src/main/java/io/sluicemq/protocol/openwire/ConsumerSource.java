@@ -1,15 +1,15 @@
 package io.sluicemq.protocol.openwire;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.ConnectionDetails;
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.PortableMessage.Body;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.JmsSourceResolver;

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.openwire;
 
-import io.sluicemq.api.AddressOperations;
-import io.sluicemq.api.ConnectionMemory;
-import io.sluicemq.api.Permission;
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.session.ConnectionMemory;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddConsumer;

@@ -1,9 +1,9 @@
 package io.sluicemq.protocol.openwire;
 
-import io.sluicemq.api.AddressOperations;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.SubscriptionInfo;
-import io.sluicemq.api.TopologyOperations;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.SubscriptionInfo;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.AddressResolver;
 import io.sluicemq.protocol.common.address.JmsDestination;

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.openwire;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.XaResult;
+import io.sluicemq.api.session.XaResult;
 import io.sluicemq.protocol.common.ClientError;
 
 /** An exception for the client. Jakarta clients translate the {@code javax.jms} class names. */

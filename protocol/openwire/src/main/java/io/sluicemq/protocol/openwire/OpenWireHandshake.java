@@ -1,10 +1,10 @@
 package io.sluicemq.protocol.openwire;
 
-import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.Permission;
-import io.sluicemq.api.VirtualHostPermissions;
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.auth.VirtualHostPermissions;
+import io.sluicemq.api.session.Broker;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolSettings;

@@ -2,8 +2,8 @@ package io.sluicemq.protocol.openwire;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.DuplicateId;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.address.JmsDestination;

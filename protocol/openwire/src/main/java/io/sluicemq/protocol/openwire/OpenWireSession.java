@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.openwire;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.ConnectionDetails;
-import io.sluicemq.api.Producer;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.connection.ConnectionReport;

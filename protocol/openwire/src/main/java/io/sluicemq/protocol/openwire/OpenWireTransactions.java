@@ -1,14 +1,14 @@
 package io.sluicemq.protocol.openwire;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.XaId;
-import io.sluicemq.api.XaResult;
-import io.sluicemq.api.XaSession;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.XaId;
+import io.sluicemq.api.session.XaResult;
+import io.sluicemq.api.session.XaSession;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;

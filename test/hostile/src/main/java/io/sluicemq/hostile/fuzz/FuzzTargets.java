@@ -2,11 +2,11 @@ package io.sluicemq.hostile.fuzz;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
-import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.protocol.amqp010.message.Amqp010MessageFormat;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;

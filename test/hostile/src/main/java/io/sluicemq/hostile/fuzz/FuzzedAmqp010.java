@@ -3,7 +3,7 @@ package io.sluicemq.hostile.fuzz;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
-import io.sluicemq.api.Protocol;
+import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.amqp010.Amqp010Provider;
 import io.sluicemq.protocol.amqp010.codec.SegmentFrames;
 import io.sluicemq.protocol.amqp010.codec.StructBuilder;

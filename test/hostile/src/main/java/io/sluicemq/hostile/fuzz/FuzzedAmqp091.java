@@ -2,7 +2,7 @@ package io.sluicemq.hostile.fuzz;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.api.Protocol;
+import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.amqp091.Amqp091Provider;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;

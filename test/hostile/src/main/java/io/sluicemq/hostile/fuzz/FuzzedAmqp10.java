@@ -9,7 +9,7 @@ import static io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.encode;
 import static io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.frame;
 import static io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.join;
 
-import io.sluicemq.api.Protocol;
+import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.amqp10.Amqp10Protocol;
 import io.sluicemq.protocol.amqp10.bridge.Amqp10Provider;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;

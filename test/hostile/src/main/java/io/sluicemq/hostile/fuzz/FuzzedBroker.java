@@ -1,14 +1,14 @@
 package io.sluicemq.hostile.fuzz;
 
-import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.MessageFilter;
-import io.sluicemq.api.Protocol;
-import io.sluicemq.api.ProtocolEngine;
-import io.sluicemq.api.SaslExchange;
-import io.sluicemq.api.SaslStep;
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.SaslExchange;
+import io.sluicemq.api.auth.SaslStep;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;

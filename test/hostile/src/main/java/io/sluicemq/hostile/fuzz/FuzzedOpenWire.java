@@ -1,6 +1,6 @@
 package io.sluicemq.hostile.fuzz;
 
-import io.sluicemq.api.Protocol;
+import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.address.JmsDestination;

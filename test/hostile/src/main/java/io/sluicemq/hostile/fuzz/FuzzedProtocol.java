@@ -1,6 +1,6 @@
 package io.sluicemq.hostile.fuzz;
 
-import io.sluicemq.api.Protocol;
+import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.common.ProtocolContext;
 import java.nio.ByteBuffer;
 import java.util.Arrays;

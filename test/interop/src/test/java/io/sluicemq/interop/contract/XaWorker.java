@@ -2,7 +2,7 @@ package io.sluicemq.interop.contract;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.XaId;
+import io.sluicemq.api.session.XaId;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.TextMessage;

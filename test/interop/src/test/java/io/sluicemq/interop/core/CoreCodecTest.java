@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.protocol.core.codec.MalformedPacketException;
 import io.sluicemq.protocol.core.codec.PacketReader;
 import io.sluicemq.protocol.core.codec.PacketWriter;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.testkit.LogCapture;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;

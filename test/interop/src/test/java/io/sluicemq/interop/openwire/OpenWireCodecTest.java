@@ -3,11 +3,11 @@ package io.sluicemq.interop.openwire;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.PortableMessage;
-import io.sluicemq.api.PortableMessage.Body;
-import io.sluicemq.api.XaId;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.CodePoint;
 import io.sluicemq.protocol.common.address.JmsDestination;

@@ -1,6 +1,6 @@
 package io.sluicemq.interop.slow;
 
-import io.sluicemq.api.ConsumerTarget.DisconnectScope;
+import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.slow.TestTopicSubscriber.Mode;
 import java.util.EnumSet;

@@ -2,7 +2,7 @@ package io.sluicemq.interop.slow;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ConsumerTarget.DisconnectScope;
+import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.capacity.SlowConsumerPolicy;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.campaign.EmbeddedBroker;

@@ -1,11 +1,11 @@
 package io.sluicemq.simulation.link;
 
-import io.sluicemq.api.Authenticator;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.SaslExchange;
-import io.sluicemq.api.SaslStep;
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.SaslExchange;
+import io.sluicemq.api.auth.SaslStep;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.link.SaslClientExchange;
 import io.sluicemq.base.Loop;
 import io.sluicemq.simulation.InvariantViolationError;

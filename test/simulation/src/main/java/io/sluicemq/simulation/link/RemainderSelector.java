@@ -1,7 +1,7 @@
 package io.sluicemq.simulation.link;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.simulation.SimulatedMessageFormat;
 
 /** A selector such as {@code (0) OR (2)}, which matches the message IDs with one of these remainders. */

@@ -1,8 +1,8 @@
 package io.sluicemq.simulation.link;
 
-import io.sluicemq.api.MessageFormat;
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.config.BrokerConfig;

@@ -1,6 +1,6 @@
 package io.sluicemq.simulation.link;
 
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.simulation.InvariantViolationError;
 import io.sluicemq.simulation.SimulatedMessageFormat;
 import java.util.ArrayList;

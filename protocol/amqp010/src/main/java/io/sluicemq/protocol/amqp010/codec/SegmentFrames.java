@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp010.codec;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.PortableMessage.Body;
+import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.protocol.common.connection.FramedBody;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;

@@ -2,10 +2,10 @@ package io.sluicemq.protocol.amqp010.message;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.PortableMessage;
-import io.sluicemq.api.PortableMessage.Body;
-import io.sluicemq.api.PortableMessage.Property;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.api.value.UnsignedInteger;

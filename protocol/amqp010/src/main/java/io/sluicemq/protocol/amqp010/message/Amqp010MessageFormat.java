@@ -1,9 +1,9 @@
 package io.sluicemq.protocol.amqp010.message;
 
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp010.message;
 
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.PortableMessage.Body;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.base.Loop;
 import io.sluicemq.protocol.amqp010.codec.StructBuilder;
 import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;

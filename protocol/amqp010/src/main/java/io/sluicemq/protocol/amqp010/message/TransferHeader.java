@@ -2,8 +2,8 @@ package io.sluicemq.protocol.amqp010.message;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.protocol.amqp010.codec.EncodedMap;
 import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp091.conversion;
 
-import io.sluicemq.api.PortableMessage;
-import io.sluicemq.api.PortableMessage.Body;
-import io.sluicemq.api.PortableMessage.Property;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.api.value.UnsignedInteger;

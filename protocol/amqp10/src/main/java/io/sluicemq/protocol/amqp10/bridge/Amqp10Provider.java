@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
-import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.Protocol;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.amqp10.Amqp10Options;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat;
 import io.sluicemq.protocol.amqp10.terminus.TerminusOptions;

@@ -1,13 +1,13 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
-import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.SessionListener;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.link.LinkBroker;
 import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;

@@ -1,13 +1,13 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
-import io.sluicemq.api.TopologyOperations;
-import io.sluicemq.api.TransportConnection;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.protocol.amqp10.Amqp10Protocol;

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
-import io.sluicemq.api.MessageFilter;
 import io.sluicemq.api.link.DemandSource;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.protocol.amqp10.message.CommaSeparatedList;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,11 +1,11 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
-import io.sluicemq.api.Authenticator;
-import io.sluicemq.api.MessageFormat;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.link.LinkBroker;
 import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.api.link.SaslClientExchange;
+import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.Loop;
 import io.sluicemq.protocol.amqp10.Amqp10Options;
 import java.util.List;

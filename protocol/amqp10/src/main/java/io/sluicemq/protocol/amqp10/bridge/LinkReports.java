@@ -1,6 +1,5 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
-import io.sluicemq.api.TopologyOperations;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.LimitsView;
@@ -10,6 +9,7 @@ import io.sluicemq.api.link.LinkPolicy;
 import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.api.topology.TopologyOperations;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;

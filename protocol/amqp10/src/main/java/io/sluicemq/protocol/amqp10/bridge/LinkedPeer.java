@@ -1,9 +1,7 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.MessageFilter;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.blocking.BlockingEpisode.Subject;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkOperations;
@@ -13,6 +11,8 @@ import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.api.link.QueueDemand;
 import io.sluicemq.api.link.QueueWatchSpec;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;

@@ -1,15 +1,15 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
-import io.sluicemq.api.ProtocolEngine;
-import io.sluicemq.api.TransportConnection;
-import io.sluicemq.api.UserAccess;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.blocking.BlockingEpisode.Subject;
 import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;

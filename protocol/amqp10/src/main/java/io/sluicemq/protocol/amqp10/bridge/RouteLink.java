@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;

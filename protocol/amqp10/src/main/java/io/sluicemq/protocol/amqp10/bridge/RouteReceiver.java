@@ -2,15 +2,15 @@ package io.sluicemq.protocol.amqp10.bridge;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFilter;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
 import io.sluicemq.api.link.DemandSource;
 import io.sluicemq.api.link.InboundStream;
 import io.sluicemq.api.link.LinkInterest;
 import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.link.QueueDemand;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.ForeignMessageCodec;

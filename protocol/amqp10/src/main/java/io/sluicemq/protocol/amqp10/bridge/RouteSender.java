@@ -1,8 +1,7 @@
 package io.sluicemq.protocol.amqp10.bridge;
 
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.link.DemandSource;
 import io.sluicemq.api.link.LinkConsumerHandle;
 import io.sluicemq.api.link.LinkConsumerSpec;
@@ -10,6 +9,7 @@ import io.sluicemq.api.link.LinkConsumerTarget;
 import io.sluicemq.api.link.LinkDelivery;
 import io.sluicemq.api.link.LinkInterest;
 import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
 import io.sluicemq.protocol.amqp10.message.ForeignMessageCodec;

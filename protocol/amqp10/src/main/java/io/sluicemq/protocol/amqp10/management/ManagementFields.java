@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp10.management;
 
-import io.sluicemq.api.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.value.FieldValueConverter;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;

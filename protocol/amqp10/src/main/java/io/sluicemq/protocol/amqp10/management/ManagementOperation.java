@@ -1,12 +1,12 @@
 package io.sluicemq.protocol.amqp10.management;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.TopologyOperations.BindingSpec;
-import io.sluicemq.api.TopologyOperations.ExchangeSpec;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
-import io.sluicemq.api.TopologyOperations.QueueStatus;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.api.value.Array;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.api.value.UnsignedInteger;

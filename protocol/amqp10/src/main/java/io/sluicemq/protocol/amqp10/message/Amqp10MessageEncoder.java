@@ -1,10 +1,10 @@
 package io.sluicemq.protocol.amqp10.message;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.OutputHold;
-import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.SharedArrayCache;
 import java.util.Arrays;
 import java.util.function.BiConsumer;

@@ -1,9 +1,9 @@
 package io.sluicemq.protocol.amqp10.message;
 
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.message.PortableMessage;
 import java.util.List;
 import java.util.Map;
 

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10.message;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 import java.util.Objects;

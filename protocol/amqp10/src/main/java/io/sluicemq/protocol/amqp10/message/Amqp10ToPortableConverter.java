@@ -1,9 +1,9 @@
 package io.sluicemq.protocol.amqp10.message;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.PortableMessage;
-import io.sluicemq.api.PortableMessage.Body;
-import io.sluicemq.api.PortableMessage.Property;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Array;
 import io.sluicemq.api.value.Symbol;
 import io.sluicemq.api.value.UnsignedInteger;

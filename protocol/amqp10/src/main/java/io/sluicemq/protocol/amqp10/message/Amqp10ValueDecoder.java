@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 
-/** Decodes validated AMQP values (part 1) into {@link io.sluicemq.api.PortableMessage} value types. */
+/** Decodes validated AMQP values (part 1) into {@link io.sluicemq.api.message.PortableMessage} value types. */
 final class Amqp10ValueDecoder {
 
     private Amqp10ValueDecoder() {}

@@ -168,7 +168,7 @@ final class Amqp10ValueWriter {
 
     // ---- values of any type
 
-    /** Writes any {@link io.sluicemq.api.PortableMessage} value type. Other types are written as strings. */
+    /** Writes any {@link io.sluicemq.api.message.PortableMessage} value type. Other types are written as strings. */
     Amqp10ValueWriter value(Object value) {
         switch (value) {
             case null -> nullValue();

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp10.message;
 
-import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.value.Array;
 import java.util.ArrayList;
 import java.util.List;

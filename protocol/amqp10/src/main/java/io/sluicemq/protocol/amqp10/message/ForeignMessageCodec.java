@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10.message;
 
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.stream.Stream;

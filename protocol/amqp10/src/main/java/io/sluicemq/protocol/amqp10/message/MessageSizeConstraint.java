@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp10.message;
 
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.DeliveryConstraint;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.DeliveryConstraint;
+import io.sluicemq.api.message.Message;
 
 /** A receiver's max-message-size (§2.7.3), which applies to the message as it is encoded for that receiver. */
 public record MessageSizeConstraint(long maxBytes) implements DeliveryConstraint {

@@ -1,9 +1,9 @@
 package io.sluicemq.protocol.amqp10.message;
 
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFormat;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp10.peer;
 
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.TransportConnection;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.Symbol;

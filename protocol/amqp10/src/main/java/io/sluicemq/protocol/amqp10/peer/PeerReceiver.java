@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10.peer;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.Producer;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
 import io.sluicemq.protocol.common.address.PublishDestination;

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10.peer;
 
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
-import io.sluicemq.api.AddressOperations;
-import io.sluicemq.api.ConnectionMemory;
-import io.sluicemq.api.ConsumerOperations.ReplyAddress;
+import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
+import io.sluicemq.api.session.ConnectionMemory;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.ArrayList;

@@ -1,9 +1,9 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
-import io.sluicemq.api.AddressOperations;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.QualifiedQueueName;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QualifiedQueueName;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.AddressResolver;
 import io.sluicemq.protocol.common.address.PublishDestination;

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
-import io.sluicemq.api.AddressOperations;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;

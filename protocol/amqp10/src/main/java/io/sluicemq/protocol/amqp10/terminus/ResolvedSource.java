@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.message.MessageFilter;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.messaging.Source;
 

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
-import io.sluicemq.api.MessageFilter;
+import io.sluicemq.api.message.MessageFilter;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.Function;

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
-import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.Lifetime;
 import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.LinkKey;

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.QualifiedQueueName;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.QualifiedQueueName;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
 import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.LinkKey;

@@ -1,12 +1,12 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
-import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.SubscriptionInfo;
-import io.sluicemq.api.SubscriptionQueueName;
-import io.sluicemq.api.TopologyOperations;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.SubscriptionInfo;
+import io.sluicemq.api.topology.SubscriptionQueueName;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
 import io.sluicemq.protocol.common.address.PublishDestination;

@@ -2,9 +2,9 @@ package io.sluicemq.protocol.amqp10.message;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.value.UnsignedInteger;
 import java.time.Instant;
 import java.util.List;

@@ -3,7 +3,7 @@ package io.sluicemq.protocol.amqp10.message;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.value.Array;
 import io.sluicemq.api.value.Symbol;
 import io.sluicemq.api.value.UnsignedInteger;

@@ -2,8 +2,8 @@ package io.sluicemq.protocol.amqp10.message;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.value.CodePoint;
 import io.sluicemq.api.value.Timestamp;
 import io.sluicemq.api.value.UnsignedInteger;

@@ -3,8 +3,8 @@ package io.sluicemq.protocol.amqp10.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.netty.buffer.Unpooled;
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;

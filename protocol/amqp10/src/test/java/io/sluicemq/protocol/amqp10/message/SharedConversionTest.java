@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10.message;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 import java.util.Arrays;
 import java.util.Map;
 import org.junit.jupiter.api.Test;

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp10.message;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
 
 /** A delivery that is never settled. */
 record StubDelivery(Message message, boolean redelivered, int deliveryCount, long expiresAtMillis) implements Delivery {

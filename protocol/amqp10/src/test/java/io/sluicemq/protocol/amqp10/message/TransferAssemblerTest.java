@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10.message;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.Message;
 import java.util.Arrays;
 import net.jqwik.api.Arbitrary;
 import net.jqwik.api.Example;

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.DeadLetterSettings;
+import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.session.ServerSession;

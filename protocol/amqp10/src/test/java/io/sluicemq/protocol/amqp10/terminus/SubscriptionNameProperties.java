@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.SubscriptionQueueName;
+import io.sluicemq.api.topology.SubscriptionQueueName;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.Chars;

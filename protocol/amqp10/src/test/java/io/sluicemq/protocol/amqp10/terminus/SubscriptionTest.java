@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.Receiver;

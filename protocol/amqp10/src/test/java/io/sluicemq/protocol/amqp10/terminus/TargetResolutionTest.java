@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ConsumerOperations.ReplyAddress;
+import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.Attached;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import io.sluicemq.protocol.common.address.PublishDestination;

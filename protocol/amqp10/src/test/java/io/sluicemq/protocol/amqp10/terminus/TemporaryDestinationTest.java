@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.BrokerSession;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.Map;

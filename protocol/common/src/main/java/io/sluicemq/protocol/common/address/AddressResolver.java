@@ -1,12 +1,12 @@
 package io.sluicemq.protocol.common.address;
 
-import io.sluicemq.api.AddressOperations;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.ConsumerOperations;
-import io.sluicemq.api.QualifiedQueueName;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.consumer.ConsumerOperations;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QualifiedQueueName;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.PublishDestination.UnroutableOutcome;
 import java.util.HashMap;

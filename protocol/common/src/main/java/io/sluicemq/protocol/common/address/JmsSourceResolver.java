@@ -1,14 +1,14 @@
 package io.sluicemq.protocol.common.address;
 
-import io.sluicemq.api.AddressOperations;
-import io.sluicemq.api.Broker;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.MessageFilter;
-import io.sluicemq.api.QualifiedQueueName;
-import io.sluicemq.api.SubscriptionInfo;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QualifiedQueueName;
+import io.sluicemq.api.topology.SubscriptionInfo;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import java.util.HashMap;
 import java.util.Map;

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.common.address;
 
-import io.sluicemq.api.SubscriptionInfo;
-import io.sluicemq.api.SubscriptionQueueName;
-import io.sluicemq.api.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.SubscriptionInfo;
+import io.sluicemq.api.topology.SubscriptionQueueName;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.HashMap;
 import org.jspecify.annotations.Nullable;
 

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.common.connection;
 
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.ChunkedOutput;
-import io.sluicemq.api.OutputHold;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.OutputHold;
+import io.sluicemq.api.transport.ChunkedOutput;
 import io.sluicemq.base.LoopOwned;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;

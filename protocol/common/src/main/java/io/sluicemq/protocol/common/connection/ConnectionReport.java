@@ -1,9 +1,9 @@
 package io.sluicemq.protocol.common.connection;
 
-import io.sluicemq.api.BlockedReason;
-import io.sluicemq.api.ConnectionDetails;
-import io.sluicemq.api.Producer;
-import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.api.value.Array;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.base.LoopOwned;

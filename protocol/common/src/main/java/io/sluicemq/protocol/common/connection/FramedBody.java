@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.common.connection;
 
-import io.sluicemq.api.ChunkedOutput;
+import io.sluicemq.api.transport.ChunkedOutput;
 import java.nio.ByteBuffer;
 
 /**

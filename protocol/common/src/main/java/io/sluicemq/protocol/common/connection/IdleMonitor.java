@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.common.connection;
 
-import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;

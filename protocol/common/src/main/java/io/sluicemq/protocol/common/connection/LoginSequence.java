@@ -1,13 +1,13 @@
 package io.sluicemq.protocol.common.connection;
 
-import io.sluicemq.api.Authenticator;
-import io.sluicemq.api.Broker;
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.SaslExchange;
-import io.sluicemq.api.SaslStep;
-import io.sluicemq.api.UserPrincipal;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.SaslExchange;
+import io.sluicemq.api.auth.SaslStep;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import java.nio.charset.StandardCharsets;

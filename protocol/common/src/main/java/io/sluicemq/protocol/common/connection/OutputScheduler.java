@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.common.connection;
 
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.common.connection;
 
-import io.sluicemq.api.BlockedReason;
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;

@@ -1,12 +1,12 @@
 package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.ConnectionDetails;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.Producer;
-import io.sluicemq.api.ProducerOperations;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;

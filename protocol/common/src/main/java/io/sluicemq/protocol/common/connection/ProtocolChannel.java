@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.common.connection;
 
-import io.sluicemq.api.ConnectionDetails;
+import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LoopOwned;
 
 /** A channel or session of a {@link ProtocolConnection}. */

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.common.connection;
 
-import io.sluicemq.api.TransportConnection;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LoopOwned;
 
 /** Tracks why reading from a connection is paused. The transport is paused while at least one reason is set. */

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.common.connection;
 
-import io.sluicemq.api.ConnectionDetails;
+import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,11 +1,11 @@
 package io.sluicemq.protocol.common.consumer;
 
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.ConsumerHandle;
-import io.sluicemq.api.ConsumerHandle.PauseReason;
-import io.sluicemq.api.ConsumerSpec;
-import io.sluicemq.api.ConsumerTarget;
-import io.sluicemq.api.Delivery;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.ConsumerHandle.PauseReason;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.OutputScheduler;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;

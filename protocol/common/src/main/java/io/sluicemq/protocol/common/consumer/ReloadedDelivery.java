@@ -1,9 +1,9 @@
 package io.sluicemq.protocol.common.consumer;
 
-import io.sluicemq.api.BrokerSession;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.OutputHold;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.Objects;

@@ -1,10 +1,10 @@
 package io.sluicemq.protocol.common.consumer;
 
-import io.sluicemq.api.BrokerSession;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Delivery.Outcome;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.Comparator;

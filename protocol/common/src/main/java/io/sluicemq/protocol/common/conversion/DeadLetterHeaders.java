@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.common.conversion;
 
-import io.sluicemq.api.DeadLetterEvent;
+import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.value.Timestamp;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

@@ -1,9 +1,9 @@
 package io.sluicemq.protocol.common.conversion;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.OutputHold;
-import io.sluicemq.api.PortableMessage;
-import io.sluicemq.api.PortableMessage.Body;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.SharedArrayCache;
 import java.util.function.BiFunction;
 

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.common.conversion;
 
-import io.sluicemq.api.AddressOperations;
-import io.sluicemq.api.TopologyOperations;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.TopologyOperations;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.common.conversion;
 
-import io.sluicemq.api.PortableMessage;
-import io.sluicemq.api.PortableMessage.Body;
-import io.sluicemq.api.PortableMessage.Property;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.message.PortableMessage.Property;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;

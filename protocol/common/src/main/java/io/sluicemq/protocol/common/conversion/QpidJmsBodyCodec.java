@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.common.conversion;
 
-import io.sluicemq.api.PortableMessage.Body;
+import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.CodePoint;
 import java.nio.BufferUnderflowException;

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.common.producer;
 
-import io.sluicemq.api.ProducerOperations;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.common.producer;
 
-import io.sluicemq.api.Producer;
-import io.sluicemq.api.ProducerCredits;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import org.jspecify.annotations.Nullable;

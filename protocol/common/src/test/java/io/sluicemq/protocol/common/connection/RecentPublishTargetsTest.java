@@ -2,7 +2,7 @@ package io.sluicemq.protocol.common.connection;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.ConnectionDetails.Target;
+import io.sluicemq.api.session.ConnectionDetails.Target;
 import org.junit.jupiter.api.Test;
 
 class RecentPublishTargetsTest {

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.common.conversion;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.PortableMessage.Body;
+import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.CodePoint;
 import java.util.Arrays;

@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
-import io.sluicemq.api.PortableMessage;
-import io.sluicemq.api.PortableMessage.Body;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.protocol.common.conversion.JmsMessageType;
 import io.sluicemq.protocol.common.conversion.QpidBodyConverter;
 import io.sluicemq.protocol.core.codec.MalformedPacketException;

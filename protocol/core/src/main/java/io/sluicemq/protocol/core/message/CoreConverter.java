@@ -2,9 +2,9 @@ package io.sluicemq.protocol.core.message;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.PortableMessage;
-import io.sluicemq.api.PortableMessage.Property;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.protocol.common.address.JmsDestination;

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.core.message;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
-import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.protocol.core.codec.MalformedPacketException;
 import io.sluicemq.protocol.core.codec.PacketReader;
 import io.sluicemq.protocol.core.codec.PacketWriter;

@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.core.message;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.MessageFormat;
-import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.protocol.core.codec.MalformedPacketException;
 import io.sluicemq.protocol.core.codec.PacketReader;

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.core.message;
 
-import io.sluicemq.api.DuplicateId;
-import io.sluicemq.api.Message;
+import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.protocol.core.codec.PacketReader;
 import io.sluicemq.protocol.core.codec.PacketWriter;
 import java.util.List;

@@ -1,10 +1,10 @@
 package io.sluicemq.protocol.core.message;
 
-import io.sluicemq.api.AddressOperations;
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Delivery;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.PortableMessage.Body;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.connection.FramedBody;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;

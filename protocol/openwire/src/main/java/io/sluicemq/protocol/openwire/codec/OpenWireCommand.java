@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.openwire.codec;
 
-import io.sluicemq.api.XaId;
+import io.sluicemq.api.session.XaId;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;

@@ -3,7 +3,7 @@ package io.sluicemq.protocol.openwire.codec;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.XaId;
+import io.sluicemq.api.session.XaId;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import java.util.List;

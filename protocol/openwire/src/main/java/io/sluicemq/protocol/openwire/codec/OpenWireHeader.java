@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.openwire.codec;
 
-import io.sluicemq.api.Message;
-import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;

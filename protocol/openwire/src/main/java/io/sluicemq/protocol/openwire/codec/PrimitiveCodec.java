@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.openwire.codec;
 
-import io.sluicemq.api.PortableMessage;
+import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.CodePoint;
 import io.sluicemq.api.value.FieldValueConverter;

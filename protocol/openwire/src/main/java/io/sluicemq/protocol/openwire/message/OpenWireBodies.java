@@ -2,7 +2,7 @@ package io.sluicemq.protocol.openwire.message;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.api.PortableMessage.Body;
+import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.protocol.common.conversion.JmsMessageType;
 import io.sluicemq.protocol.openwire.codec.ModifiedUtf8;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;

@@ -1,12 +1,12 @@
 package io.sluicemq.protocol.openwire.message;
 
-import io.sluicemq.api.AddressOperations;
-import io.sluicemq.api.DeadLetterEvent;
-import io.sluicemq.api.Message;
-import io.sluicemq.api.PortableMessage;
-import io.sluicemq.api.PortableMessage.Body;
-import io.sluicemq.api.PortableMessage.Property;
-import io.sluicemq.api.TopologyOperations;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.message.PortableMessage.Property;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.protocol.common.address.JmsDestination;

@@ -1,0 +1,38 @@
+package io.sluicemq.api.auth;
+
+import io.sluicemq.api.Callback;
+import io.sluicemq.base.Loop;
+import java.util.List;
+import javax.security.auth.x500.X500Principal;
+import org.jspecify.annotations.Nullable;
+
+/** Authenticates peers with SASL (RFC 4422). Called on the peer's event loop; never blocks. */
+public interface Authenticator {
+
+    /** Returns the mechanisms available to this peer, in order of preference. Only AMQP 0-9-1 offers AMQPLAIN. */
+    List<String> mechanisms(Peer peer);
+
+    /** Starts a SASL exchange. If {@code mechanism} was not offered, the first response is rejected. */
+    SaslExchange begin(String mechanism, Peer peer, Loop loop);
+
+    /** Verifies a new secret for an authenticated user. */
+    void renew(UserPrincipal user, byte[] secret, Peer peer, Loop loop, Callback<UserPrincipal> callback);
+
+    /** Returns whether the user is known to exist no longer, or to lack the permission to link brokers. */
+    default boolean isLinkAccessRevoked(String user) {
+        return false;
+    }
+
+    /**
+     * The remote end of a connection.
+     *
+     * @param address the human-readable remote address and port
+     * @param certificate the subject of the verified TLS client certificate, or null
+     */
+    record Peer(String address, boolean loopback, @Nullable X500Principal certificate) {
+
+        public Peer(String address, boolean loopback) {
+            this(address, loopback, null);
+        }
+    }
+}

@@ -1,0 +1,21 @@
+package io.sluicemq.api.auth;
+
+import io.sluicemq.base.MutableLimit;
+import io.sluicemq.base.Quota;
+
+/**
+ * The resource usage and limits of one user or virtual host. Thread-safe.
+ *
+ * @param channels channels or sessions; users only
+ * @param queues for a user, only the limit: queues outlive users, so they are counted separately by user name
+ * @param messageBytes the maximum message size
+ * @param suspendedLinks the maximum number of suspended AMQP 1.0 links; users only
+ */
+public record ResourceQuotas(Quota connections, Quota channels, Quota queues, MutableLimit messageBytes,
+        MutableLimit suspendedLinks) {
+
+    /** Creates quotas without limits. */
+    public ResourceQuotas() {
+        this(new Quota(), new Quota(), new Quota(), new MutableLimit(), new MutableLimit());
+    }
+}

@@ -1,0 +1,31 @@
+package io.sluicemq.api.auth;
+
+import io.sluicemq.base.SnapshotRef;
+
+/**
+ * An authenticated user.
+ *
+ * @param anonymous whether the user gave no name, in which case a message's user-id cannot be validated
+ * @param access the user's permissions, which may change while the user is connected
+ */
+public record UserPrincipal(String name, boolean anonymous, SnapshotRef<UserAccess> access, ResourceQuotas usage) {
+
+    /** Creates a user without resource limits. */
+    public UserPrincipal(String name, boolean anonymous, SnapshotRef<UserAccess> access) {
+        this(name, anonymous, access, new ResourceQuotas());
+    }
+
+    /** Creates a named user with fixed permissions. */
+    public static UserPrincipal named(String name, UserAccess access) {
+        return new UserPrincipal(name, false, new SnapshotRef<>(access));
+    }
+
+    public boolean canAccess(String virtualHost) {
+        return access.get().permissionsIn(virtualHost) != null;
+    }
+
+    @Override
+    public String toString() {
+        return (anonymous ? "anonymous user '" : "user '") + name + "'";
+    }
+}

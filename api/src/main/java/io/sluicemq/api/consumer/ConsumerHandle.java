@@ -1,0 +1,50 @@
+package io.sluicemq.api.consumer;
+
+import io.sluicemq.api.Callback;
+import io.sluicemq.base.LoopOwned;
+import org.jspecify.annotations.Nullable;
+
+/** A protocol's handle for controlling a consumer, owned by the client's event loop. */
+@LoopOwned
+public interface ConsumerHandle {
+
+    /** Cancels the consumer. Deliveries may arrive until the callback runs; the client keeps unsettled ones. */
+    void cancel(Callback<@Nullable Void> callback);
+
+    /** Grants {@link ConsumerSpec#sharedCredit shared credit} in response to {@link ConsumerTarget#onCreditNeeded}. */
+    void grant(int messages);
+
+    /**
+     * Sets the cumulative delivery limit of a {@link ConsumerSpec.CreditMode#LIMIT} consumer, counted from its creation.
+     * The limit may be lowered, but deliveries in flight still arrive.
+     */
+    void limit(long deliveries);
+
+    /**
+     * Delivers the available messages up to the limit, then lowers the limit to the number delivered. The callback runs
+     * after the last of these deliveries. A limit set after this call applies even if the callback has not run yet.
+     */
+    void drain(Callback<@Nullable Void> callback);
+
+    /**
+     * Prevents this consumer from receiving a message that its client holds unsettled from an earlier consumer. Once
+     * the callback runs, the exclusion applies however the delivery is settled. Ignores deliveries of other queues.
+     */
+    void exclude(Delivery delivery, Callback<@Nullable Void> callback);
+
+    /** Reports that {@code bytes} of deliveries were written to the socket, which reopens the byte window. */
+    void written(long bytes);
+
+    enum PauseReason {
+        NONE,
+        /** The client reached a limit on unsettled deliveries other than the consumer's own prefetch. */
+        FULL,
+        /** The client accepts no more deliveries because it has not processed the earlier ones. */
+        BUFFER_FULL,
+        /** The client asked for deliveries to stop. */
+        REQUESTED
+    }
+
+    /** Pauses or resumes dispatch. Deliveries in flight still arrive. */
+    void pause(PauseReason pause);
+}

@@ -1,0 +1,58 @@
+package io.sluicemq.api.consumer;
+
+import io.sluicemq.api.message.MessageFilter;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The parameters of a new consumer.
+ *
+ * @param tag the human-readable consumer name
+ * @param settled whether deliveries are acknowledged automatically when sent
+ * @param exclusive whether it must be the queue's only consumer
+ * @param noLocal whether to skip messages published on the same connection
+ * @param prefetch the maximum number of unsettled deliveries; 0 for no limit
+ * @param priority consumers with a higher priority are served first
+ * @param browseOnly whether messages stay in the queue; implies pre-settled deliveries
+ * @param filter null to receive all messages
+ * @param arguments protocol-specific arguments
+ */
+public record ConsumerSpec(
+        String queue,
+        String tag,
+        boolean settled,
+        boolean exclusive,
+        boolean noLocal,
+        int prefetch,
+        CreditMode credit,
+        int priority,
+        boolean browseOnly,
+        @Nullable MessageFilter filter,
+        Map<String, @Nullable Object> arguments) {
+
+    /** An argument: while the queue has consumers with it, only one of them receives messages. */
+    public static final String SINGLE_ACTIVE = "x-exclusive-dispatch";
+
+    /** The credit that a delivery requires in addition to prefetch capacity. */
+    public enum CreditMode {
+        NONE,
+        /** Each delivery needs a {@link ConsumerHandle#grant grant} from a pool shared with other consumers. */
+        SHARED,
+        /** The delivery count must be below the {@link ConsumerHandle#limit limit}, which starts at zero. */
+        LIMIT
+    }
+
+    /** Describes a destructive consumer without a filter. */
+    public ConsumerSpec(
+            String queue, String tag, boolean settled, boolean exclusive, boolean noLocal, int prefetch,
+            boolean sharedCredit, int priority, Map<String, @Nullable Object> arguments) {
+        this(
+                queue, tag, settled, exclusive, noLocal, prefetch, sharedCredit ? CreditMode.SHARED : CreditMode.NONE,
+                priority,
+                false, null, arguments);
+    }
+
+    public boolean sharedCredit() {
+        return credit == CreditMode.SHARED;
+    }
+}

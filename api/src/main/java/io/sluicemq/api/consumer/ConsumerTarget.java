@@ -1,0 +1,65 @@
+package io.sluicemq.api.consumer;
+
+import io.sluicemq.api.session.BrokerSession;
+import org.jspecify.annotations.Nullable;
+
+/** Receives a consumer's deliveries on the client's event loop, after {@link BrokerSession#subscribe} has completed. */
+public interface ConsumerTarget {
+
+    /**
+     * Receives a delivery. Unless it is pre-settled, call {@link Delivery#settle} exactly once, even if the client has
+     * disconnected. Report its bytes with {@link ConsumerHandle#written} once they are written.
+     */
+    void deliver(Delivery delivery);
+
+    /** Returns the limit on what this consumer can receive, or null. Called once, when it subscribes. */
+    default @Nullable DeliveryConstraint constraint() {
+        return null;
+    }
+
+    /** The broker cancelled the consumer, for example because its queue was deleted. No further calls follow. */
+    void onCancelled(String reason);
+
+    /** The broker cancelled the consumer because its user lost read permission. No further calls follow. */
+    default void onAccessRevoked(String reason) {
+        onCancelled(reason);
+    }
+
+    /** The scope that is closed to disconnect a slow consumer. */
+    enum DisconnectScope {
+        /** The channel or link: the smallest scope whose closing all clients handle. */
+        CHANNEL,
+        /** Only the consumer, if the client supports cancel notifications. */
+        CONSUMER
+    }
+
+    /** The error text sent to a slow consumer, where the protocol allows one. */
+    String TOO_SLOW = "Consuming too slow.";
+
+    /**
+     * Asks the protocol to send {@link #TOO_SLOW}, then {@linkplain ConsumerHandle#cancel cancel} the consumer and requeue
+     * its unsettled deliveries. Has no effect on a consumer that is already closing.
+     */
+    void disconnectSlowConsumer(DisconnectScope scope);
+
+    /**
+     * Reports that a delivery exceeded the consumer timeout. The protocol must disconnect the consumer and requeue its
+     * unsettled deliveries. Unlike the other calls, this one may follow a cancellation. It is repeated while the
+     * delivery stays unsettled.
+     */
+    default void onAckTimeout(String reason) {
+        disconnectSlowConsumer(DisconnectScope.CHANNEL);
+    }
+
+    /** Returns the bytes written to the socket, or another value that grows while a large message is sent. */
+    long sentBytes();
+
+    /**
+     * A message is waiting for {@linkplain ConsumerSpec.CreditMode#SHARED shared credit}. Not repeated until
+     * {@link ConsumerHandle#grant} is called, and never called in the other credit modes.
+     */
+    default void onCreditNeeded() {}
+
+    /** Returns shared credit that was not used. */
+    default void onCreditReturned(int messages) {}
+}

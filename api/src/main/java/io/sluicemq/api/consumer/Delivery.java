@@ -1,0 +1,127 @@
+package io.sluicemq.api.consumer;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.base.Loop;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** A dispatched message, owned by the client's event loop from {@link ConsumerTarget#deliver} until it is settled. */
+public interface Delivery {
+
+    /** The {@link #expiresAtMillis} of a message that does not expire. */
+    long NEVER = Long.MAX_VALUE;
+
+    enum Outcome {
+        /** Acknowledged: the message is removed from the queue. */
+        ACCEPTED,
+        /** The message is dead-lettered, or dropped if the queue has no dead-letter destination. */
+        REJECTED,
+        /**
+         * A client library gave up, without a decision by the application. Like {@link #REJECTED}, but a persistent
+         * message is kept even if the queue has no dead-letter destination. Not valid in a transaction.
+         */
+        POISONED,
+        /** Used only by the broker: the queue's own filter excludes the message, which is removed. */
+        FILTERED,
+        /** The message returns to its position and its delivery count is incremented. */
+        REQUEUED,
+        /** The message never reached the client and returns to its position unchanged. */
+        RELEASED,
+        /** The client received and released the message; it returns without counting as a failed delivery. */
+        RETURNED,
+        /** Like {@link #REQUEUED}, but never redelivered to this consumer. */
+        REQUEUED_ELSEWHERE,
+        /** Like {@link #RELEASED}, but never redelivered to this consumer. */
+        RELEASED_ELSEWHERE,
+        /** Like {@link #RETURNED}, but never redelivered to this consumer. */
+        RETURNED_ELSEWHERE
+    }
+
+    /**
+     * Returns the message.
+     *
+     * @throws IllegalStateException after {@link #releaseMessage}
+     */
+    Message message();
+
+    /**
+     * Drops this delivery's reference to the message, so that the queue can page it out once its bytes are reported as
+     * {@linkplain ConsumerHandle#written written}. Call when sending starts, before the delivery is settled.
+     */
+    default void releaseMessage() {}
+
+    /**
+     * Obtains the message after {@link #releaseMessage}, in order to send it again. The delivery stays unsettled.
+     *
+     * @param callback runs on {@code caller}: at once, or after a journal read if the message was paged out. It
+     *     receives null if the queue was deleted or the read failed.
+     */
+    default void reloadMessage(Loop caller, Consumer<@Nullable Message> callback) {
+        callback.accept(message());
+    }
+
+    /** Returns the name of the source queue; empty if there is none. */
+    String queue();
+
+    boolean redelivered();
+
+    /** Returns false only if no client has received the message before, even as {@link Outcome#RETURNED}. */
+    default boolean acquiredBefore() {
+        return redelivered();
+    }
+
+    /** Returns the number of previous failed deliveries. */
+    int deliveryCount();
+
+    /** Returns the message's expiry time in its queue, in epoch milliseconds, or {@link #NEVER}. */
+    default long expiresAtMillis() {
+        return NEVER;
+    }
+
+    /** Returns whether protocols without a field for {@link #deliveryCount} should add it as a header. */
+    boolean reportsDeliveryCount();
+
+    /**
+     * Returns whether the queue limits or delays redeliveries. If so, a protocol must settle a failed delivery as
+     * {@link Outcome#REQUEUED} instead of resending the message itself.
+     */
+    default boolean hasRedeliveryPolicy() {
+        return false;
+    }
+
+    /** Returns whether the delivery is pre-settled, in which case {@link #settle} must not be called. */
+    boolean settled();
+
+    /** Returns the number of ready messages left after {@link BrokerSession#get}; 0 for a delivery to a consumer. */
+    long remaining();
+
+    /** Returns the bytes counted against the consumer's window. */
+    int windowBytes();
+
+    /** Returns the queue's original delivery, which this one may wrap. */
+    default Delivery origin() {
+        return this;
+    }
+
+    /**
+     * Returns a constraint that allows only this message, with which {@link BrokerSession#get} takes a browsed message
+     * from its queue. The constraint does not retain the message. Returns null if there is no queue.
+     */
+    default @Nullable DeliveryConstraint sameMessage() {
+        return null;
+    }
+
+    default void settle(Outcome outcome) {
+        settle(outcome, null);
+    }
+
+    /**
+     * Settles the delivery. Call exactly once, on the client's event loop.
+     *
+     * @param completion may be null; otherwise the caller has added a pending step, which succeeds once the outcome is
+     *     final, including any removal from the journal
+     */
+    void settle(Outcome outcome, @Nullable Completion completion);
+}

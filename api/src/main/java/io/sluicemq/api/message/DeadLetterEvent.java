@@ -1,0 +1,78 @@
+package io.sluicemq.api.message;
+
+import io.sluicemq.api.consumer.Delivery;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One entry in a message's dead-letter history ({@code x-death}).
+ *
+ * @param count the number of occurrences for this queue and reason
+ * @param firstTimeMillis the first occurrence, in epoch milliseconds
+ * @param exchange the exchange to which the message was published before it reached the queue
+ * @param originalExpiration the removed time-to-live in milliseconds, as the sender wrote it; null if none
+ * @param senderSupplied whether the entry came from a client that republished the message; such entries are counted and shown,
+ *     but ignored by cycle detection
+ * @param description a linked broker's reason for refusing the message; null if none
+ */
+public record DeadLetterEvent(
+        String queue,
+        Reason reason,
+        long count,
+        long firstTimeMillis,
+        String exchange,
+        List<String> routingKeys,
+        @Nullable String originalExpiration,
+        boolean senderSupplied,
+        @Nullable String description) {
+
+    /** Creates an entry without a description. */
+    public DeadLetterEvent(
+            String queue, Reason reason, long count, long firstTimeMillis, String exchange, List<String> routingKeys,
+            @Nullable String originalExpiration, boolean senderSupplied) {
+        this(queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, senderSupplied, null);
+    }
+
+    /** Creates an entry recorded by this broker. */
+    public DeadLetterEvent(
+            String queue,
+            Reason reason,
+            long count,
+            long firstTimeMillis,
+            String exchange,
+            List<String> routingKeys,
+            @Nullable String originalExpiration) {
+        this(queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, false);
+    }
+
+    public DeadLetterEvent withDescription(@Nullable String text) {
+        return new DeadLetterEvent(
+                queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, senderSupplied, text);
+    }
+
+    public enum Reason {
+        REJECTED("rejected"),
+        EXPIRED("expired"),
+        MAX_LENGTH("maxlen"),
+        DELIVERY_LIMIT("delivery_limit"),
+        /** {@link Delivery.Outcome#POISONED} in a queue without a dead-letter destination. */
+        POISONED("poisoned");
+
+        private final String label;
+
+        Reason(String label) {
+            this.label = label;
+        }
+
+        /** Returns the name used in the dead-letter history. */
+        public String label() {
+            return label;
+        }
+
+        /** Returns null unless the value is a {@link #label}. */
+        public static @Nullable Reason fromLabel(@Nullable Object label) {
+            return Arrays.stream(values()).filter(each -> each.label.equals(label)).findFirst().orElse(null);
+        }
+    }
+}

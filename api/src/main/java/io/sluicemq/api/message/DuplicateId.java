@@ -1,0 +1,82 @@
+package io.sluicemq.api.message;
+
+import io.sluicemq.api.value.Binary;
+import io.sluicemq.api.value.LongString;
+import io.sluicemq.api.value.Symbol;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Identifies a publish, so that the broker can discard a resend. The size is fixed however long the client's ID is.
+ * The hash functions are part of the on-disk format.
+ *
+ * @param scope selects the window of recent IDs; odd for a producer's sequence, even for an application's ID
+ */
+public record DuplicateId(long scope, long high, long low) {
+    /** The message header in which applications set the ID, as in ActiveMQ Artemis. */
+    public static final String HEADER = "_AMQ_DUPL_ID";
+
+    private static final long FNV_OFFSET = 0xcbf29ce484222325L;
+    private static final long FNV_PRIME = 0x100000001b3L;
+
+    /** Returns an application's ID: the first 128 bits of its SHA-256 hash. */
+    public static DuplicateId of(byte[] id) {
+        try {
+            ByteBuffer hash = ByteBuffer.wrap(MessageDigest.getInstance("SHA-256").digest(id));
+            return new DuplicateId(0, hash.getLong(), hash.getLong());
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("the Java platform requires SHA-256", e);
+        }
+    }
+
+    /** Returns an application's ID, which equals that of its UTF-8 bytes. */
+    public static DuplicateId of(String id) {
+        return of(id.getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Returns the ID for a header value; null if it is absent or is not text, binary, a number, boolean or UUID. */
+    public static @Nullable DuplicateId ofHeader(@Nullable Object value) {
+        return switch (value) {
+            case byte[] bytes -> of(bytes);
+            case Binary binary -> of(binary.bytes());
+            case LongString text -> of(text.bytes());
+            case Symbol(String text) -> of(text);
+            case CharSequence _,Number _,Boolean _,UUID _ -> of(String.valueOf(value));
+            case null, default -> null;
+        };
+    }
+
+    /** Returns the ID of a message that a client library numbered. Transactions ignore such IDs. */
+    public static DuplicateId sequence(String producerId, long sequence) {
+        long hash = FNV_OFFSET;
+        for (int i = 0; i < producerId.length(); i++) {
+            hash = (hash ^ producerId.charAt(i)) * FNV_PRIME;
+        }
+        return new DuplicateId(hash | 1, hash, sequence);
+    }
+
+    public boolean isSequence() {
+        return (scope & 1) != 0;
+    }
+
+    /** Returns the hash that identifies a virtual host's IDs. */
+    public static int hashOfVirtualHost(String name) {
+        return (int) of(name).low;
+    }
+
+    /** Returns this ID restricted to an address. The virtual host's hash replaces 32 bits of an application's ID. */
+    public DuplicateId within(int virtualHostHash, long addressHash) {
+        return isSequence()
+                ? new DuplicateId((high | 1) + (addressHash << 1), high, low)
+                : new DuplicateId(addressHash << 1, ((long) virtualHostHash << 32) | (high & 0xffffffffL), low);
+    }
+
+    /** Returns the hash that {@link #within} stored in an application's ID. */
+    public int virtualHostHash() {
+        return (int) (high >> 32);
+    }
+}

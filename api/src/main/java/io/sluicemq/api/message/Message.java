@@ -1,0 +1,376 @@
+package io.sluicemq.api.message;
+
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.base.PackedStringList;
+import io.sluicemq.base.RefCount;
+import java.lang.ref.WeakReference;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A message in the broker: the sender's unmodified header and body bytes, and the metadata for routing and queueing.
+ * Setters may be called only before the message is passed to queues. After that it is effectively immutable and is
+ * shared between queues and event loops.
+ *
+ * <p>The dead-letter history is stored separately from the bytes; the format encodes it on delivery.
+ */
+public sealed class Message {
+
+    /** Memory used in addition to header and body: this object, its array headers and one queue entry. */
+    public static final int OVERHEAD_BYTES = 220;
+
+    /** Memory used by each additional queue entry. */
+    public static final int ENTRY_BYTES = 106;
+
+    /** The {@link #ttlMillis} of a message without its own time-to-live. */
+    public static final long NO_TTL = -1;
+
+    private static final int MAX_GROUP_LENGTH = 64;
+
+    /** A publisher that its messages must not retain, because they can outlive its connection. */
+    public interface PublishingSession {
+
+        /** Returns the same reference to this object on every call. */
+        WeakReference<?> weakReference();
+    }
+
+    private static final int MAX_OTHER_KEY_CHARACTERS = 128 * 1024;
+
+    /** Null only in a {@link #placeholder}. */
+    private final @Nullable MessageFormat format;
+
+    private final String exchange;
+    private final String routingKey;
+    private final List<String> extraKeys;
+    private final byte[] header;
+    private final byte[] body;
+    private final boolean durable;
+    private final byte priority;
+    private final long ttlMillis;
+    private final @Nullable Object publisher;
+    private final List<DeadLetterEvent> deaths;
+    private List<String> hiddenKeys = List.of();
+    private List<String> path = List.of();
+    /** Counts the queues that hold the message; null unless it was routed to several. */
+    private @Nullable RefCount refCount;
+    private @Nullable MessageCapacityCharge charge;
+    private long notBeforeMillis;
+    private long publishedMillis;
+    private @Nullable String group;
+    private @Nullable DuplicateId duplicateId;
+
+    /**
+     * Creates a message. The header and body arrays are not copied and must not be modified.
+     *
+     * @param exchange empty for the default exchange
+     * @param extraKeys additional routing keys, in a random-access list
+     * @param priority from 0 to 255
+     * @param ttlMillis the time-to-live in a queue, or {@link #NO_TTL}
+     * @param publisher the publishing {@link BrokerSession}, for no-local consumers
+     */
+    public Message(
+            MessageFormat format,
+            String exchange,
+            String routingKey,
+            List<String> extraKeys,
+            byte[] header,
+            byte[] body,
+            boolean durable,
+            int priority,
+            long ttlMillis,
+            @Nullable Object publisher) {
+        this(
+                format,
+                exchange,
+                routingKey,
+                extraKeys,
+                header,
+                body,
+                durable,
+                priority,
+                ttlMillis,
+                publisher,
+                List.of());
+    }
+
+    private Message(
+            @Nullable MessageFormat format,
+            String exchange,
+            String routingKey,
+            List<String> extraKeys,
+            byte[] header,
+            byte[] body,
+            boolean durable,
+            int priority,
+            long ttlMillis,
+            @Nullable Object publisher,
+            List<DeadLetterEvent> deaths) {
+        this.format = format;
+        this.exchange = exchange;
+        this.routingKey = routingKey;
+        this.extraKeys = PackedStringList.pack(extraKeys);
+        this.header = header;
+        this.body = body;
+        this.durable = durable;
+        this.priority = (byte) Math.min(priority, 0xFF);
+        this.ttlMillis = ttlMillis;
+        this.publisher = publisher instanceof PublishingSession session ? session.weakReference() : publisher;
+        this.deaths = deaths;
+    }
+
+    /** Returns a copy for dead-lettering, with the given history and without a time-to-live or publisher. */
+    public Message deadLettered(String exchange, String routingKey, List<String> extraKeys,
+            List<DeadLetterEvent> deaths) {
+        return new Message(
+                format, exchange, routingKey, extraKeys, header, body, durable, priority(), NO_TTL, null, deaths)
+                .group(group);
+    }
+
+    /** Returns a copy that has arrived from another broker with this {@link #path} and dead-letter history. */
+    public Message forwarded(List<String> nodes, List<DeadLetterEvent> history) {
+        return forwarded(nodes, history, extraKeys);
+    }
+
+    /** Like {@link #forwarded(List, List)}, and replaces the {@link #extraKeys}. */
+    public Message forwarded(List<String> nodes, List<DeadLetterEvent> history, List<String> keys) {
+        Message copy = new Message(
+                format, exchange, routingKey, keys, header, body, durable, priority(), ttlMillis, null, history);
+        copy.path = nodes;
+        return copy.group(group).notBefore(notBeforeMillis);
+    }
+
+    /** Returns the IDs of the nodes that the message has left, oldest first; empty if it was published here. */
+    public List<String> path() {
+        return path;
+    }
+
+    public Message notBefore(long millis) {
+        notBeforeMillis = millis;
+        return this;
+    }
+
+    /** Returns the scheduled delivery time in epoch milliseconds; 0 for immediate delivery. */
+    public long notBeforeMillis() {
+        return notBeforeMillis;
+    }
+
+    public Message published(long millis) {
+        publishedMillis = millis;
+        return this;
+    }
+
+    /** Returns the publish time in epoch milliseconds; 0 if unknown. */
+    public long publishedMillis() {
+        return publishedMillis;
+    }
+
+    /** Sets the group. A long name is replaced by its hash, because it stays in memory while the message is paged. */
+    public Message group(@Nullable String name) {
+        group = name == null || name.length() <= MAX_GROUP_LENGTH ? name : Integer.toHexString(name.hashCode());
+        return this;
+    }
+
+    /** Returns the message group, or null. All messages of a group go to one consumer, in order. */
+    public @Nullable String group() {
+        return group;
+    }
+
+    /** Makes the broker discard this message, and confirm it, if its address recently accepted the same ID. */
+    public Message duplicateId(@Nullable DuplicateId id) {
+        duplicateId = id;
+        return this;
+    }
+
+    /** Returns the duplicate ID, or null. The broker clears it before it passes the message to queues. */
+    public @Nullable DuplicateId duplicateId() {
+        return duplicateId;
+    }
+
+    public MessageFormat format() {
+        return Objects.requireNonNull(format);
+    }
+
+    public String exchange() {
+        return exchange;
+    }
+
+    public String routingKey() {
+        return routingKey;
+    }
+
+    public Message hiddenKeys(List<String> keys) {
+        hiddenKeys = keys;
+        return this;
+    }
+
+    /** Returns the routing keys that are hidden from consumers and the dead-letter history (BCC), until routed. */
+    public List<String> hiddenKeys() {
+        return hiddenKeys;
+    }
+
+    /** Returns the routing keys in addition to {@link #routingKey} (CC). */
+    public List<String> extraKeys() {
+        return extraKeys;
+    }
+
+    /** Returns whether the CC and BCC keys are too long in total to be authorized and routed. */
+    public boolean exceedsKeyLimit() {
+        return length(extraKeys) + length(hiddenKeys) > MAX_OTHER_KEY_CHARACTERS;
+    }
+
+    private static long length(List<String> keys) {
+        long length = 0;
+        for (String key : keys) {
+            length += 1 + key.length();
+        }
+        return length;
+    }
+
+    /** Returns the shared header array, which must not be modified. */
+    public byte[] header() {
+        return header;
+    }
+
+    /** Returns the shared body array, which must not be modified. */
+    public byte[] body() {
+        return body;
+    }
+
+    public int headerBytes() {
+        return header.length;
+    }
+
+    public int bodyBytes() {
+        return body.length;
+    }
+
+    /** Returns false for the result of {@link #withoutContent}. */
+    public boolean hasContent() {
+        return true;
+    }
+
+    /**
+     * Returns a placeholder for this message while it is paged out. The placeholder has the same sizes, queueing
+     * metadata and charge, but no routing data, and its {@link #header} and {@link #body} throw
+     * {@link IllegalStateException}.
+     */
+    public Message withoutContent() {
+        return new PagedOutMessage(this).notBefore(notBeforeMillis).published(publishedMillis).group(group)
+                .charge(charge);
+    }
+
+    /** Like {@link #withoutContent}, for a recovered message whose record has not been read. It has no format. */
+    public static Message placeholder(int priority, int headerBytes, int bodyBytes) {
+        return new PagedOutMessage(priority, headerBytes, bodyBytes);
+    }
+
+    public boolean durable() {
+        return durable;
+    }
+
+    public int priority() {
+        return priority & 0xFF;
+    }
+
+    public long ttlMillis() {
+        return ttlMillis;
+    }
+
+    /** Returns the publishing session; it may be null once that has closed. */
+    public @Nullable Object publisher() {
+        return publisher instanceof WeakReference<?> reference ? reference.get() : publisher;
+    }
+
+    /** Returns the dead-letter history, newest first; empty if the message was never dead-lettered. */
+    public List<DeadLetterEvent> deaths() {
+        return deaths;
+    }
+
+    /** Sets the reference count. Each holder must call {@link #releaseShare}. */
+    public void share(RefCount holders) {
+        refCount = holders;
+    }
+
+    /** Returns the argument of {@link #share}, or null. */
+    public @Nullable RefCount holders() {
+        return refCount;
+    }
+
+    /** Returns whether several queues hold the message, in which case its bytes are counted only once. */
+    public boolean isShared() {
+        return refCount != null;
+    }
+
+    /** Releases one reference and returns whether it was the last. */
+    public boolean releaseShare() {
+        return Objects.requireNonNull(refCount).release();
+    }
+
+    public Message charge(@Nullable MessageCapacityCharge value) {
+        charge = value;
+        return this;
+    }
+
+    /** Returns the charge to accounts other than those of its queues, or null. */
+    public @Nullable MessageCapacityCharge charge() {
+        return charge;
+    }
+
+    public Map<String, @Nullable Object> headers() {
+        return format().headers(this);
+    }
+
+    /** Returns the memory used by the message when it is in one queue. */
+    public int sizeBytes() {
+        return headerBytes() + bodyBytes() + OVERHEAD_BYTES;
+    }
+
+    /** A subclass, so that ordinary messages need no fields for their sizes. */
+    private static final class PagedOutMessage extends Message {
+
+        private static final byte[] EMPTY = {};
+
+        private final int headerBytes;
+        private final int bodyBytes;
+
+        PagedOutMessage(int priority, int headerBytes, int bodyBytes) {
+            super(null, "", "", List.of(), EMPTY, EMPTY, true, priority, NO_TTL, null, List.of());
+            this.headerBytes = headerBytes;
+            this.bodyBytes = bodyBytes;
+        }
+
+        PagedOutMessage(Message original) {
+            super(original.format(), "", "", List.of(), EMPTY, EMPTY, original.durable(), original.priority(),
+                    original.ttlMillis(), null);
+            this.headerBytes = original.headerBytes();
+            this.bodyBytes = original.bodyBytes();
+        }
+
+        @Override
+        public byte[] header() {
+            throw new IllegalStateException("the message header is paged out");
+        }
+
+        @Override
+        public byte[] body() {
+            throw new IllegalStateException("the message body is paged out");
+        }
+
+        @Override
+        public int headerBytes() {
+            return headerBytes;
+        }
+
+        @Override
+        public int bodyBytes() {
+            return bodyBytes;
+        }
+
+        @Override
+        public boolean hasContent() {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,10 @@
+package io.sluicemq.api.message;
+
+import io.sluicemq.base.Loop;
+
+/** Capacity charged to an account once for a message, and released when its last queue removes it. */
+public interface MessageCapacityCharge {
+
+    /** Called on a queue's event loop when that queue has removed the message. */
+    void onRemoved(Loop caller);
+}

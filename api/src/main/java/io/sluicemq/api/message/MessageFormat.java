@@ -1,0 +1,74 @@
+package io.sluicemq.api.message;
+
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** Decodes one protocol's {@linkplain Message#header header bytes}. Stateless; called on any event loop. */
+public interface MessageFormat {
+
+    /** The format's name, such as {@code amqp-0-9-1}. */
+    String name();
+
+    /** Returns whether this format can decode header bytes that another broker has sent. */
+    default boolean isValidHeader(byte[] header) {
+        return true;
+    }
+
+    /** The application's headers: names and values as plain Java types; empty if there are none. */
+    Map<String, @Nullable Object> headers(Message message);
+
+    /** Returns the dead-letter history supplied by the sender, newest first, without malformed entries. */
+    default List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
+        return List.of();
+    }
+
+    /** Returns the broker's dead-letter history or, if that is empty, the sender's. */
+    default List<DeadLetterEvent> deaths(Message message) {
+        return message.deaths().isEmpty() ? senderSuppliedDeaths(message) : message.deaths();
+    }
+
+    /** The message's time-to-live in milliseconds as the sender wrote it, for the dead-letter history; null if none. */
+    default @Nullable String originalExpiration(Message message) {
+        return message.ttlMillis() == Message.NO_TTL ? null : Long.toString(message.ttlMillis());
+    }
+
+    /**
+     * Resolves a selector identifier: an application header or a {@code JMS…} field (Jakarta Messaging §3.8.1.1).
+     *
+     * @return a String, Boolean, Byte, Short, Integer, Long, Float, Double or incomparable object; null if absent
+     */
+    default @Nullable Object selectorValue(Message message, String identifier) {
+        return headers(message).get(identifier);
+    }
+
+    /**
+     * Returns the selector value of {@code JMSExpiration}: epoch milliseconds, or 0 if the message has no time-to-live.
+     * The value is null while it is unknown, because the sender set only a time-to-live and no queue has the message.
+     *
+     * @param declaredMillis the expiry time that the sender set, or 0
+     */
+    static @Nullable Long jmsExpiration(Message message, long declaredMillis) {
+        if (message.ttlMillis() == Message.NO_TTL) {
+            return 0L;
+        }
+        if (declaredMillis > 0) {
+            return declaredMillis;
+        }
+        return message.publishedMillis() == 0 ? null : message.publishedMillis() + message.ttlMillis();
+    }
+
+    /** Returns the message group set by the sender, or null. */
+    default @Nullable String group(Message message) {
+        return null;
+    }
+
+    /** Decodes the message into the protocol-neutral form. Only delivery over a different protocol pays this cost. */
+    default PortableMessage toPortable(Message message) {
+        return new PortableMessage(
+                null,
+                Map.of(),
+                Map.of(),
+                headers(message), deaths(message), new PortableMessage.Body.Data(message.body()));
+    }
+}

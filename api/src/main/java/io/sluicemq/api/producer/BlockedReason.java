@@ -1,0 +1,10 @@
+package io.sluicemq.api.producer;
+
+/**
+ * The reason a producer is blocked on an address.
+ *
+ * @param limit a description of the limit reached, such as {@code max-size-bytes 1000000}, or of a slow consumer
+ * @param closesChannel whether to close the channel, instead of pausing reads, if the producer keeps publishing beyond
+ *     its connection's limit for parked messages
+ */
+public record BlockedReason(String address, String virtualHost, String limit, boolean closesChannel) {}

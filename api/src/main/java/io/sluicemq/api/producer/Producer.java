@@ -1,0 +1,120 @@
+package io.sluicemq.api.producer;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The flow-control state of a publishing channel or link, owned by the client's event loop.
+ *
+ * <p>A queue whose consumers lag slightly throttles its producers briefly, which keeps latency low by matching the
+ * publish rate to the consume rate. A queue stops throttling for a while if its consumers do not catch up.
+ */
+@LoopOwned
+public abstract class Producer {
+
+    private final Loop loop;
+    private int throttlingQueues;
+    private int routedQueues = 1;
+    private boolean throttled;
+    private long parkedBytes;
+    private int parkedMessages;
+    private @Nullable BlockedReason blockedReason;
+    private @Nullable ProducerCredits credit;
+
+    protected Producer(Loop loop) {
+        this.loop = loop;
+    }
+
+    public final Loop loop() {
+        return loop;
+    }
+
+    /** Records the number of queues to which the latest message was routed. */
+    public final void onRouted(int queues) {
+        routedQueues = Math.max(1, queues);
+    }
+
+    /** Registers one queue's request to throttle this producer. */
+    public final void throttle() {
+        throttlingQueues++;
+        update();
+    }
+
+    /** Withdraws one queue's request. */
+    public final void unthrottle() {
+        throttlingQueues--;
+        update();
+    }
+
+    /** Throttles only if a majority of the queues ask for it: one slow subscriber must not slow the others. */
+    private void update() {
+        boolean now = throttlingQueues * 2 > routedQueues;
+        if (now != throttled) {
+            throttled = now;
+            onThrottleChanged(now);
+        }
+    }
+
+    // ---- credit
+
+    /** Returns the credit that publishes spend, or null if the producer does not use credit. */
+    public final @Nullable ProducerCredits credit() {
+        return credit;
+    }
+
+    /** Called by the broker when it opens the credits, and with null when it closes them. */
+    public final void credit(@Nullable ProducerCredits credits) {
+        credit = credits;
+    }
+
+    // ---- full addresses
+
+    /** Called when a publish is parked until its address has capacity. */
+    public final void onParked(BlockedReason reason, int bytes) {
+        blockedReason = reason;
+        parkedBytes += bytes;
+        parkedMessages++;
+        onParkedChanged();
+    }
+
+    /** Called when a parked publish is admitted or rejected. */
+    public final void onUnparked(int bytes) {
+        parkedBytes -= bytes;
+        parkedMessages--;
+        if (parkedMessages == 0) {
+            blockedReason = null;
+        }
+        onParkedChanged();
+    }
+
+    public final long parkedBytes() {
+        return parkedBytes;
+    }
+
+    public final int parkedMessages() {
+        return parkedMessages;
+    }
+
+    /** Returns the reason for the most recently parked publish, or null if none is parked. */
+    public final @Nullable BlockedReason blockedReason() {
+        return blockedReason;
+    }
+
+    /** Identifies the producer within its connection, such as {@code channel 1}. */
+    public abstract String description();
+
+    protected abstract void onParkedChanged();
+
+    /** Reports a rejected publish that has no confirm, so the protocol must notify the client another way. */
+    public abstract void onRejected(BrokerError error);
+
+    /** Returns whether {@link #onRejected} also reports a queue whose length limit rejects the publish. */
+    public boolean reportsQueueOverflow() {
+        return true;
+    }
+
+    /** Pauses or resumes publishing, if the protocol can do so without affecting other traffic. */
+    protected abstract void onThrottleChanged(boolean throttled);
+}

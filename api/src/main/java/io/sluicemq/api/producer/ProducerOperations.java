@@ -1,0 +1,130 @@
+package io.sluicemq.api.producer;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.base.LoopOwned;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/** The part of a {@link BrokerSession} that publishes messages and applies producer flow control. */
+@LoopOwned
+public interface ProducerOperations {
+
+    /** Result of {@link #publish}: the exchange does not exist. */
+    int NO_EXCHANGE = -1;
+
+    /** Result of {@link #publish}: the exchange is reachable only through bindings. */
+    int INTERNAL_EXCHANGE = -2;
+
+    /** Result of {@link #publish}: access is denied; {@link #checkPublishAccess} returns the reason. */
+    int NO_ACCESS = -3;
+
+    /** Result of {@link #publish}: matching the message would exceed {@link MessageFilter#MAX_COST}. */
+    int MATCHING_LIMIT = -4;
+
+    /** The description of {@link #MATCHING_LIMIT} for clients. */
+    String MATCHING_LIMIT_REASON =
+            "message exceeds the matching work limit; reduce its headers or routing keys, or the bindings";
+
+    /**
+     * Routes a message and passes it to every matching queue. Each queue adds one pending step to {@code completion},
+     * which succeeds when the queue accepts the message and fails if it rejects it. The caller seals the completion.
+     *
+     * @param completion null if no confirm is needed
+     * @param producer the producer to throttle when consumers lag; may be null
+     * @return the number of matching queues, or {@link #NO_EXCHANGE}, {@link #INTERNAL_EXCHANGE}, {@link #NO_ACCESS}
+     *     or {@link #MATCHING_LIMIT}
+     */
+    int publish(Message message, @Nullable Completion completion, @Nullable Producer producer);
+
+    /**
+     * Returns the lower of the user's and the virtual host's current message size limits, or {@link Long#MAX_VALUE}.
+     * The protocol measures the size, rejects a larger message as early as possible and calls {@link #onMessageTooLarge}.
+     */
+    long maxMessageBytes();
+
+    /** Counts and logs a message that was rejected for exceeding {@link #maxMessageBytes}. */
+    void onMessageTooLarge();
+
+    /** Publishes without a producer to throttle. */
+    default int publish(Message message, @Nullable Completion completion) {
+        return publish(message, completion, null);
+    }
+
+    /**
+     * Checks the user's permission to publish. For the default exchange, the routing key names the address.
+     *
+     * @param routingKey null for any
+     * @return the error if access is denied, otherwise null
+     */
+    @Nullable
+    BrokerError checkPublishAccess(String exchange, @Nullable String routingKey);
+
+    /** Returns 0 if the exchange accepts publishes, otherwise {@link #NO_EXCHANGE} or {@link #INTERNAL_EXCHANGE}. */
+    int checkExchange(String exchange);
+
+    /**
+     * Returns whether the event loops that receive publishes are backlogged. If so, the caller stops reading until
+     * {@code resume} runs, once, on this loop. Otherwise {@code resume} is not retained.
+     */
+    boolean congested(Runnable resume);
+
+    /**
+     * Adjusts the bytes that the protocol buffers for this client, such as parked frames and partial messages. They
+     * count as message memory; closing the session releases any remainder.
+     */
+    void addBufferedBytes(long deltaBytes);
+
+    /** Returns whether a memory or disk alarm is active, even if it does not block this session. */
+    boolean isResourceAlarmActive();
+
+    /**
+     * Announces a publish before its content is read. If an alarm blocks the producers of that destination, the broker
+     * calls {@link SessionListener#onResourceAlarm} before this method returns.
+     */
+    void checkResourceAlarm(String exchange, String routingKey);
+
+    /** Returns this client's fair share of {@linkplain #addBufferedBytes buffered} bytes. */
+    long fairShareBytes();
+
+    /**
+     * Reserves memory for a large incoming message. Requests are granted in order, when usage is within the budget and
+     * earlier reservations leave enough capacity.
+     *
+     * @param granted runs on this loop, possibly immediately; never after the reservation is released
+     */
+    Reservation reserve(long bytes, Runnable granted);
+
+    /** A pending or granted memory reservation. */
+    interface Reservation {
+
+        /** Releases the memory or cancels the request. Call exactly once. */
+        void release();
+    }
+
+    /**
+     * Starts credit-based flow control for a producer's publishes to an exchange and routing key. Every publish by the
+     * producer spends one message of credit, regardless of its destination.
+     *
+     * @throws IllegalStateException if the producer already has open credits
+     */
+    ProducerCredits openCredit(String exchange, String routingKey, Producer producer,
+            ProducerCredits.Listener listener);
+
+    /**
+     * Drops blocked publishes, failing their completions with {@link BrokerError.Unavailable}, and fails blocked
+     * commits. A closing connection calls this before it waits for outstanding confirms.
+     */
+    void abortBlockedPublishes();
+
+    /**
+     * For clients whose calls time out: completes a publish or commit that has been blocked for this long by storing its
+     * messages outside the address until that has capacity. An address's {@code block-timeout} takes precedence. The
+     * session's publishes must not spend {@linkplain #openCredit credit}.
+     */
+    void deferBlockedPublishes(Duration delay);
+}

@@ -1,0 +1,117 @@
+package io.sluicemq.api.session;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.consumer.ConsumerOperations;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One client connection's session in a virtual host. All calls and callbacks run on the connection's event loop. No
+ * method may be called after {@link #close}.
+ *
+ * <p>A request fails with {@link BrokerError.AccessRefused} if the user lacks the {@link Permission}. Lookups (find,
+ * describe) need no permission.
+ */
+@LoopOwned
+public interface BrokerSession extends TopologyOperations, ProducerOperations, ConsumerOperations {
+
+    Loop loop();
+
+    String virtualHost();
+
+    /**
+     * Claims exclusive use of a client ID for a session that connected without one. Fails with
+     * {@link BrokerError.IdentityInUse}. Do not close the session while the request is pending.
+     */
+    void claimClientId(String clientId, Callback<@Nullable Void> callback);
+
+    /** Releases the session's client ID, if it has one. Closing the session does so too. */
+    void releaseClientId(Callback<@Nullable Void> callback);
+
+    /**
+     * Counts a new channel or session against the limits. Report its closing with {@link #onChannelsChanged}.
+     *
+     * @return the error if the channel is not allowed, otherwise null
+     */
+    @Nullable
+    BrokerError openChannel();
+
+    /** Adjusts this client's count of open channels or sessions. */
+    void onChannelsChanged(int delta);
+
+    ConnectionMemory connectionMemory();
+
+    /** Begins a transaction whose timeout closes the connection. */
+    Transaction beginTransaction();
+
+    /**
+     * Begins a transaction. If it contains work and stays idle for the transaction timeout, the broker discards its
+     * messages, and its commit fails.
+     *
+     * @param onTimeout receives the reason, and must requeue the deliveries that the transaction settles
+     */
+    Transaction beginTransaction(Consumer<String> onTimeout);
+
+    /** Opens a session for distributed transactions. */
+    XaSession openXa();
+
+    /**
+     * Closes the session and deletes its exclusive queues. Cancel all consumers and settle all deliveries first. The
+     * callback runs once the effects are visible to other clients.
+     */
+    void close(Callback<@Nullable Void> callback);
+
+    /**
+     * Publishes and settlements that are applied atomically. Messages count as broker memory until they are paged out.
+     * A transaction that grows too large is discarded, and its commit fails with {@link BrokerError.LimitReached}.
+     * A transaction ends with exactly one {@link #commit} or {@link #rollback}.
+     */
+    interface Transaction {
+
+        /** Adds a message to publish at commit. Returns the same values as {@link BrokerSession#publish}. */
+        int publish(Message message);
+
+        /**
+         * Adds a message and spends one message of the producer's credit. The reserved capacity is released now and
+         * acquired again at commit, so a long transaction does not block other producers.
+         */
+        int publish(Message message, Producer producer);
+
+        /**
+         * Keeps a message in memory, charged to the transaction, without publishing it.
+         *
+         * @param onCommitted receives the message just before a commit succeeds; otherwise the message is dropped
+         */
+        void retain(Message message, Consumer<Message> onCommitted);
+
+        /** Adds settlements, which are applied in this order at commit. */
+        void settle(List<Delivery> deliveries, Delivery.Outcome outcome);
+
+        /** Starts or restarts the timeout for work that the protocol buffers until the commit. */
+        void markActive();
+
+        /** Discards all work. The caller again owns the deliveries passed to {@link #settle}. */
+        void rollback();
+
+        /** Applies all work. If any queue rejects its messages, nothing is applied and the callback fails. */
+        void commit(Callback<@Nullable Void> callback);
+    }
+
+    /**
+     * Accounts for an array that the protocol references until the client has read it. An array counts once, however
+     * many connections hold it. The hold may outlive the session. See {@link SessionListener#onOutputStalled}.
+     */
+    default OutputHold holdOutput(byte[] content) {
+        return OutputHold.NONE;
+    }
+}

@@ -1,0 +1,99 @@
+package io.sluicemq.api.session;
+
+import io.sluicemq.api.producer.Producer;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An immutable snapshot of a connection's protocol state, for the admin API.
+ *
+ * @param peer the remote address and port; empty if unknown
+ * @param blockedReason human-readable; empty if the connection is not blocked
+ * @param receivedBytes 0 if not counted
+ * @param sentBytes 0 if not counted
+ * @param properties the client properties: scalars, lists and maps
+ * @param channelMax the maximum number of channels or sessions; 0 if unknown
+ * @param frameMax the maximum frame size in bytes; 0 if unknown
+ * @param heartbeatSeconds the negotiated interval; 0 if disabled
+ * @param channels the channels or sessions, ordered by number
+ */
+public record ConnectionDetails(
+        String peer,
+        State state,
+        String blockedReason,
+        long receivedBytes,
+        long sentBytes,
+        Map<String, @Nullable Object> properties,
+        int channelMax,
+        long frameMax,
+        int heartbeatSeconds,
+        List<Channel> channels) {
+
+    public static final ConnectionDetails UNKNOWN =
+            new ConnectionDetails("", State.RUNNING, "", 0, 0, Map.of(), 0, 0, 0, List.of());
+
+    public ConnectionDetails {
+        channels = List.copyOf(channels);
+    }
+
+    /** The flow-control state of a connection. */
+    public enum State {
+        RUNNING,
+        /** The connection is throttled, or some of its producers are blocked on a full address. */
+        FLOW,
+        /** Reads are paused, or credit is withheld, until capacity is available. */
+        BLOCKED,
+        CLOSING
+    }
+
+    /**
+     * An AMQP 0-9-1 channel, or a session of another protocol.
+     *
+     * @param prefetch the limit on unsettled deliveries for each new consumer; 0 for no limit
+     * @param sharedPrefetch the limit for all consumers together; 0 for no limit
+     * @param confirms whether publisher confirms are enabled
+     * @param parkedMessages the number of publishes waiting for address capacity
+     * @param blockedOn a description of the address and limit that block them; empty if none is blocked
+     * @param links empty for AMQP 0-9-1 and Core
+     * @param targets a bounded list of recent publish destinations
+     */
+    public record Channel(
+            int number,
+            int consumers,
+            long unsettled,
+            int prefetch,
+            int sharedPrefetch,
+            boolean confirms,
+            boolean transactional,
+            int parkedMessages,
+            long parkedBytes,
+            String blockedOn,
+            List<Link> links,
+            List<Target> targets) {
+
+        public Channel {
+            links = List.copyOf(links);
+            targets = List.copyOf(targets);
+        }
+    }
+
+    /**
+     * A destination that a channel or link publishes to.
+     *
+     * @param producer see {@link Producer#description}
+     * @param exchange empty for the default exchange
+     * @param routingKey the queue name for the default exchange, otherwise empty
+     * @param messages the number of messages published since tracking of this destination began
+     */
+    public record Target(String producer, String exchange, String routingKey, long messages) {}
+
+    /**
+     * An AMQP 1.0 link, an AMQP 0-10 subscription or an OpenWire consumer.
+     *
+     * @param role {@code producer} (the client sends), {@code consumer}, {@code coordinator} or {@code management}
+     * @param address the source or target address; empty if anonymous or unknown
+     * @param credit the sender's remaining link credit, in messages
+     */
+    public record Link(String name, String role, String address, long credit) {}
+}

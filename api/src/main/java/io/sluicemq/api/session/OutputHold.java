@@ -1,0 +1,14 @@
+package io.sluicemq.api.session;
+
+/** Accounts for message content that cannot leave memory until a client has read it. Owned by the creating loop. */
+@FunctionalInterface
+public interface OutputHold {
+
+    /** Smaller content is limited by the consumer's window and needs no hold. */
+    int MIN_BYTES = 64 << 10;
+
+    OutputHold NONE = () -> {};
+
+    /** Ends the hold. Call exactly once. */
+    void release();
+}

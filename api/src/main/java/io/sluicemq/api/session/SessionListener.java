@@ -1,0 +1,28 @@
+package io.sluicemq.api.session;
+
+/** Receives broker-initiated events for one session, on the session's event loop. */
+public interface SessionListener {
+
+    /** Asks the protocol to close the connection and report the reason to the peer. */
+    void onCloseRequested(String reason);
+
+    /** Asks the protocol to close a connection whose peer does not read, releasing every {@link OutputHold}. */
+    default void onOutputStalled(String reason) {
+        onCloseRequested(reason);
+    }
+
+    /** Signals that a resource alarm blocks this session. Not repeated before {@link #onResourceAlarmCleared}. */
+    void onResourceAlarm(String reason);
+
+    void onResourceAlarmCleared();
+
+    /**
+     * Asks the protocol to stop processing input (true), because its publishes were expensive to route and other
+     * clients must have their turn, or to continue (false). The values alternate.
+     */
+    default void onYield(boolean yielding) {}
+
+    default ConnectionDetails details() {
+        return ConnectionDetails.UNKNOWN;
+    }
+}

@@ -1,0 +1,39 @@
+package io.sluicemq.api.topology;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The exponential back-off between the deliveries of a failing message. A null component is not configured.
+ *
+ * @param initialMillis the delay after the first failure; by default 0, which redelivers immediately
+ * @param multiplier the factor for each further failure, at least 1; by default 1
+ * @param maxMillis the longest delay; by default ten times the initial delay, as in Artemis
+ */
+public record RedeliveryBackoff(@Nullable Long initialMillis, @Nullable Double multiplier, @Nullable Long maxMillis) {
+
+    public static final RedeliveryBackoff UNSET = new RedeliveryBackoff(null, null, null);
+
+    private static final int DEFAULT_MAX_FACTOR = 10;
+
+    /** Returns this back-off with unset components taken from {@code defaults}. */
+    public RedeliveryBackoff withDefaults(RedeliveryBackoff defaults) {
+        return new RedeliveryBackoff(
+                initialMillis != null ? initialMillis : defaults.initialMillis,
+                multiplier != null ? multiplier : defaults.multiplier,
+                maxMillis != null ? maxMillis : defaults.maxMillis);
+    }
+
+    public boolean isEnabled() {
+        return delayMillis(1) > 0;
+    }
+
+    /** Returns the delay for a message with this number of failed deliveries; 0 failures count as 1. */
+    public long delayMillis(int failures) {
+        if (initialMillis == null || initialMillis == 0) {
+            return 0;
+        }
+        double factor = multiplier == null ? 1 : Math.pow(multiplier, Math.max(0, failures - 1));
+        long max = maxMillis == null ? DEFAULT_MAX_FACTOR * initialMillis : maxMillis;
+        return Math.min(max, Math.round(initialMillis.doubleValue() * factor));
+    }
+}

@@ -1,0 +1,37 @@
+package io.sluicemq.api.topology;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Builds subscription queue names of the form {@code kind:client:name}. Colons and percent signs are percent-encoded
+ * to keep names unique. Global subscriptions omit the client ID.
+ */
+public final class SubscriptionQueueName {
+
+    private SubscriptionQueueName() {}
+
+    /** @param clientId null for a global subscription */
+    public static String durable(@Nullable String clientId, String name) {
+        return queue("subscription", clientId, name);
+    }
+
+    /** @param clientId null for a global subscription */
+    public static String sharedVolatile(@Nullable String clientId, String name) {
+        return queue("shared-subscription", clientId, name);
+    }
+
+    /** Returns the queue name of a non-durable subscription that can be resumed by link name. */
+    public static String resumable(String clientId, String linkName) {
+        return queue("link", clientId, linkName);
+    }
+
+    private static String queue(String kind, @Nullable String clientId, String name) {
+        return clientId == null
+                ? "global-" + kind + ":" + escaped(name)
+                : kind + ":" + escaped(clientId) + ":" + escaped(name);
+    }
+
+    private static String escaped(String text) {
+        return text.replace("%", "%25").replace(":", "%3A");
+    }
+}

@@ -1,0 +1,150 @@
+package io.sluicemq.api.topology;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.base.LoopOwned;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** The part of a {@link BrokerSession} that declares, inspects and deletes exchanges, queues and bindings. */
+@LoopOwned
+public interface TopologyOperations {
+
+    /** Name prefix of temporary topics. The names are unguessable, so any client that knows one may use it. */
+    String TEMPORARY_TOPIC_PREFIX = "temporary-topic-";
+
+    /** Returns the operations on topics, subscriptions and auto-created queues. */
+    AddressOperations addresses();
+
+    /** Declares an exchange, or checks that the existing one is equivalent. */
+    void declareExchange(ExchangeSpec spec, Callback<@Nullable Void> callback);
+
+    /** Checks that an exchange exists. */
+    void findExchange(String name, Callback<@Nullable Void> callback);
+
+    /** Looks up an exchange's declaration; fails with {@link BrokerError.NotFound} if it does not exist. */
+    void describeExchange(String name, Callback<ExchangeSpec> callback);
+
+    void deleteExchange(String name, boolean ifUnused, Callback<@Nullable Void> callback);
+
+    void bind(BindingSpec binding, Callback<@Nullable Void> callback);
+
+    /** Removes a binding; succeeds even if it does not exist. */
+    void unbind(BindingSpec binding, Callback<@Nullable Void> callback);
+
+    /** Lists the bindings that differ from {@code like} at most in their arguments. Needs the permission to bind. */
+    void findBindings(BindingSpec like, Callback<List<BindingSpec>> callback);
+
+    /** Checks whether a queue is bound to an exchange. A null queue or routing key matches any. */
+    void isBound(String exchange, @Nullable String queue, @Nullable String routingKey,
+            Callback<BindingStatus> callback);
+
+    /** Declares a queue, or checks that the existing one is equivalent. An empty name requests a generated one. */
+    void declareQueue(QueueSpec spec, Callback<QueueStatus> callback);
+
+    /**
+     * Atomically declares a subscription queue and binds it to an exchange. Fails with {@link BrokerError.NotFound},
+     * declaring nothing, if the exchange does not exist. Because the protocol chooses the queue name, the user needs
+     * only read permission on the exchange.
+     */
+    void declareBoundQueue(QueueSpec spec, String exchange, String routingKey, Callback<QueueStatus> callback);
+
+    /** Returns a new holder of queue locks, which must be released before the session closes. */
+    QueueLocks newQueueLocks();
+
+    /** Exclusive use of queues that outlive their user. Other connections cannot lock, read, purge or delete them. */
+    interface QueueLocks {
+
+        /** Needs the permission to read. Fails with {@link BrokerError.Locked} if another connection has the lock. */
+        void lock(String queue, Callback<@Nullable Void> callback);
+
+        /** Releases all locks, including those still being acquired, then runs {@code done}. */
+        void release(Runnable done);
+    }
+
+    /** Checks that a queue exists and is not locked by another connection. */
+    void findQueue(String name, Callback<QueueStatus> callback);
+
+    /** Looks up a queue's declaration, even if the queue is locked; fails with {@link BrokerError.NotFound}. */
+    void describeQueue(String name, Callback<QueueSpec> callback);
+
+    /** Deletes a queue; the result is the number of messages deleted with it. */
+    void deleteQueue(String name, boolean ifUnused, boolean ifEmpty, Callback<Long> callback);
+
+    /** Removes all ready messages; the result is the number removed. */
+    void purgeQueue(String name, Callback<Long> callback);
+
+    /**
+     * An exchange declaration.
+     *
+     * @param type the exchange type, such as {@code topic}
+     * @param internal whether the exchange is reachable only through bindings
+     */
+    record ExchangeSpec(
+            String name,
+            String type,
+            boolean durable,
+            boolean autoDelete,
+            boolean internal,
+            Map<String, @Nullable Object> arguments) {}
+
+    /** A queue declaration. An exclusive queue is private to its connection and is deleted when that closes. */
+    record QueueSpec(
+            String name, boolean durable, boolean exclusive, boolean autoDelete,
+            Map<String, @Nullable Object> arguments) {
+
+        /**
+         * Boolean argument that marks an auto-created queue. Redeclaring such a queue compares only the arguments that
+         * the new declaration specifies. A declaration with this argument matches any existing queue.
+         */
+        public static final String AUTO_CREATED = "x-made-by-use";
+
+        /** Argument that names the topic of a subscription queue. */
+        public static final String SUBSCRIPTION_TOPIC = "x-topic";
+
+        /** Argument that holds the binding key of a subscription to an exchange; absent to receive everything. */
+        public static final String SUBSCRIPTION_KEY = "x-key";
+
+        public static final String GENERATED_NAME_PREFIX = "amq.gen-";
+
+        /** Argument that holds the queue type, {@code classic} or {@code quorum}. */
+        public static final String TYPE = "x-queue-type";
+
+        /** Boolean argument that marks one of several anycast queues of a Core address. */
+        public static final String ANYCAST = "core.anycast";
+
+        /** Returns the queue type. */
+        public String type() {
+            return Objects.toString(arguments.get(TYPE), "classic");
+        }
+
+        /** Returns a copy with one more argument. */
+        public QueueSpec with(String argument, Object value) {
+            Map<String, @Nullable Object> all = new HashMap<>(arguments);
+            all.put(argument, value);
+            return new QueueSpec(name, durable, exclusive, autoDelete, all);
+        }
+    }
+
+    record QueueStatus(String name, long readyMessages, int consumers) {}
+
+    /** A binding from the exchange {@code source} to a queue or, if {@code toExchange}, to an exchange. */
+    record BindingSpec(
+            String source, String destination, boolean toExchange, String routingKey,
+            Map<String, @Nullable Object> arguments) {}
+
+    /** The result of {@link TopologyOperations#isBound}. */
+    enum BindingStatus {
+        YES,
+        NO_EXCHANGE,
+        NO_QUEUE,
+        NO_BINDINGS,
+        QUEUE_NOT_BOUND,
+        KEY_NOT_BOUND,
+        QUEUE_NOT_BOUND_WITH_KEY
+    }
+}

@@ -1,0 +1,27 @@
+package io.sluicemq.api.transport;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.base.LoopOwned;
+
+/** The protocol state machine of one connection, owned by the event loop of its {@link TransportConnection}. */
+@LoopOwned
+public interface ProtocolEngine {
+
+    /**
+     * Consumes complete frames from {@code in}, which must not be retained. A partial frame is passed again when more
+     * bytes arrive. Frames left after {@link TransportConnection#pauseReading} are passed again after {@link TransportConnection#resumeReading}.
+     */
+    void input(ByteBuf in);
+
+    /** Called when {@link TransportConnection#isWritable} changes. */
+    void writabilityChanged();
+
+    /** Called when this iteration's output has been passed to the socket. */
+    void flushed();
+
+    /** Called once, last, when either side has closed the socket. */
+    void closed();
+
+    /** Closes the connection gracefully because the broker is stopping, and reports the reason to the peer. */
+    void shutdown(String reason);
+}

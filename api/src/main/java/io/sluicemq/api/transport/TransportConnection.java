@@ -1,0 +1,81 @@
+package io.sluicemq.api.transport;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
+
+/** A protocol's view of a network connection, owned by the connection's event loop. */
+@LoopOwned
+public interface TransportConnection {
+
+    Loop loop();
+
+    /** Returns the output buffer, which is flushed at the end of this iteration and must not be retained. */
+    ByteBuf out();
+
+    /** Appends large output. Its full length counts as pending for {@link #isWritable}. */
+    default void write(ChunkedOutput bytes) {
+        ByteBuffer chunk = ByteBuffer.allocate(64 * 1024);
+        for (long offset = 0; offset < bytes.length(); offset += chunk.limit()) {
+            bytes.copy(offset, chunk.clear());
+            out().writeBytes(chunk.flip());
+            chunk.rewind();
+        }
+    }
+
+    /**
+     * Returns whether pending output is below the high-water mark and this iteration may write more. If only the
+     * per-iteration limit is reached, {@link ProtocolEngine#flushed} signals when writing can continue.
+     */
+    boolean isWritable();
+
+    /**
+     * Returns false if reads are paused, by the protocol or because the peer does not read its output. Missing input
+     * then does not mean that the peer is idle.
+     */
+    boolean isReading();
+
+    /**
+     * Reports how many commands a call to {@link ProtocolEngine#input} processed. A peer that pipelines commands does
+     * not wait for each response, so the transport may briefly delay reads to batch them.
+     */
+    default void onCommandsRead(int count) {}
+
+    /** Stops reading. Unconsumed input is retained. */
+    void pauseReading();
+
+    /** Resumes reading. Retained input is passed to the protocol in a later iteration. */
+    void resumeReading();
+
+    /** Stops counting this connection against the limit on unauthenticated connections. Call once. */
+    default void authenticated() {}
+
+    /** Stops input, and closes once pending output is flushed or a timeout expires. */
+    void close();
+
+    /** Closes immediately; pending output may be lost. */
+    void abort();
+
+    /** Returns the bytes received, excluding TLS overhead; 0 if not counted. */
+    default long receivedBytes() {
+        return 0;
+    }
+
+    /** Returns the bytes sent, excluding TLS overhead; 0 if not counted. */
+    default long sentBytes() {
+        return 0;
+    }
+
+    /** Returns the TLS or socket error that closed an outbound connection, or null. */
+    default @Nullable String failure() {
+        return null;
+    }
+
+    /** Returns the connection name, such as {@code 127.0.0.1:50123 -> 127.0.0.1:5672}. */
+    String name();
+
+    Authenticator.Peer peer();
+}
