@@ -5,7 +5,7 @@ import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
-import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.server.config.AddressConfigKeys;
 import io.sluicemq.server.config.AddressConfigKeys.UncooperativeProducerAction;
 import java.time.Duration;

@@ -8,7 +8,7 @@ import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
-import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.server.config.AddressConfigKeys;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.DeclaredTopology;

@@ -6,7 +6,7 @@ import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
-import io.sluicemq.broker.capacity.SlowConsumerPolicy;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.server.config.AddressConfigKeys;
 import java.time.Duration;
 import java.util.ArrayList;

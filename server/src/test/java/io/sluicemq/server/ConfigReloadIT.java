@@ -9,7 +9,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
-import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.management.AdminRequestFailedException;
 import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.AdminSocketClient;

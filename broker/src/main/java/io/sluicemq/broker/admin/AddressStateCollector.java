@@ -2,8 +2,6 @@ package io.sluicemq.broker.admin;
 
 import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.base.Loop;
-import io.sluicemq.broker.capacity.AddressFullPolicy;
-import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.capacity.AddressState.BlockedProducer;
 import io.sluicemq.broker.capacity.AddressState.ConsumerLag;
@@ -19,6 +17,8 @@ import io.sluicemq.broker.queue.Queue.ConsumerSample;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.session.SessionRegistry;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.ArrayList;
 import java.util.Collection;

@@ -9,12 +9,10 @@ import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
-import io.sluicemq.broker.alarm.ResourceAlarm;
-import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.capacity.CapacityAccount;
-import io.sluicemq.broker.capacity.SlowConsumerSettings;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.memory.ResourceAlarm;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.Queue.ConsumerSample;
 import io.sluicemq.broker.queue.QueueStatistics;
@@ -22,6 +20,8 @@ import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.session.ServerSession;
+import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.Locale;
 
 /** Converts broker state to admin API views. Queue statistics must be read on the queue's loop. */

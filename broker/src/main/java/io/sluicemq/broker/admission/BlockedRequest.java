@@ -2,10 +2,10 @@ package io.sluicemq.broker.admission;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
-import io.sluicemq.broker.capacity.DeferralQueue;
+import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.DeferralQueue;
 import java.util.concurrent.TimeUnit;
 
 /**

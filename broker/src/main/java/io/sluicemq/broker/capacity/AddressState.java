@@ -1,5 +1,7 @@
 package io.sluicemq.broker.capacity;
 
+import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
 
 /**

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.capacity;
 
 import io.sluicemq.base.Loop;
+import io.sluicemq.broker.settings.AddressLimits;
 
 /** A request for capacity waiting at a {@link BlockedProducerGate}. Immutable; compared by identity. */
 public final class CapacityRequest {

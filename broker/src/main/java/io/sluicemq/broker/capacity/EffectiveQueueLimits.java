@@ -1,6 +1,9 @@
 package io.sluicemq.broker.capacity;
 
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.SlowConsumerSettings;
 
 /**
  * Combines a queue's address limits with its slow-consumer policy and keeps the account up to date. The cycle policy

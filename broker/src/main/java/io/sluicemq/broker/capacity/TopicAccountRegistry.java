@@ -2,6 +2,8 @@ package io.sluicemq.broker.capacity;
 
 import io.sluicemq.base.BoundedRegistry;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.AddressSettings;
 import java.util.List;
 import java.util.function.BiFunction;
 

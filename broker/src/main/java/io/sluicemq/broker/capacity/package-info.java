@@ -1,2 +1,2 @@
-/** Flow control: address limits and policies, capacity accounting, and the gates at which blocked producers wait. */
+/** Flow control: capacity accounting, and the gates at which blocked producers wait. */
 package io.sluicemq.broker.capacity;

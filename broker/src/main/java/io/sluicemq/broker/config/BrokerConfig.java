@@ -2,9 +2,9 @@ package io.sluicemq.broker.config;
 
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
-import io.sluicemq.broker.capacity.AddressLimits;
-import io.sluicemq.broker.capacity.AddressSettings;
-import io.sluicemq.broker.confirm.CompletionParticipant;
+import io.sluicemq.broker.journal.CompletionParticipant;
+import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.AddressSettings;
 import java.security.SecureRandom;
 import java.util.Base64;
 import java.util.List;

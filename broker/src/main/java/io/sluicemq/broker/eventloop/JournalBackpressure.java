@@ -1,7 +1,7 @@
 package io.sluicemq.broker.eventloop;
 
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
+import io.sluicemq.broker.memory.ResourceAlarmMonitor;
 import io.sluicemq.broker.queue.Queue;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

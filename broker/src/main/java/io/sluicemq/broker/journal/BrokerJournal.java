@@ -6,7 +6,6 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.confirm.DurabilityWaitQueue;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalClient;
 import io.sluicemq.store.JournalListener;

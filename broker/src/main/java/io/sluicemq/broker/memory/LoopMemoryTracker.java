@@ -2,7 +2,6 @@ package io.sluicemq.broker.memory;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;

@@ -7,7 +7,6 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
-import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import java.util.ArrayDeque;

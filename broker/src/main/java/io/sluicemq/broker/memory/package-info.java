@@ -1,5 +1,6 @@
 /**
  * Message memory accounting. Each loop reports its usage ({@code LoopMemoryTracker}) to the broker-wide {@code MemoryBudget},
- * which triggers paging, raises the memory alarm and grants reservations for large messages.
+ * which triggers paging, raises the memory alarm and grants reservations for large messages. Memory and disk alarms
+ * block producers while consumers continue.
  */
 package io.sluicemq.broker.memory;

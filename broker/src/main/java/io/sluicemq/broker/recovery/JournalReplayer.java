@@ -2,7 +2,6 @@ package io.sluicemq.broker.recovery;
 
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
-import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.DuplicateIdStore;
@@ -16,6 +15,7 @@ import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.store.JournalReplayVisitor;
 import java.io.IOException;
 import java.io.UncheckedIOException;

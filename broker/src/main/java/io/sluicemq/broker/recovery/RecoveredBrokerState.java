@@ -1,6 +1,6 @@
 package io.sluicemq.broker.recovery;
 
-import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalOptions;

@@ -4,9 +4,9 @@ import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.alarm.ResourceAlarmMonitor;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.memory.ResourceAlarmMonitor;
 import io.sluicemq.broker.transaction.SessionTransactions;
 import java.util.concurrent.TimeUnit;
 

@@ -1,2 +1,5 @@
-/** Local transactions: publishes and acknowledgements that commit atomically with one journal record. */
+/**
+ * Local transactions, whose publishes and acknowledgements commit atomically with one journal record, and XA transactions,
+ * whose branches commit in two phases across sessions and queues.
+ */
 package io.sluicemq.broker.transaction;

@@ -1,12 +1,12 @@
 package io.sluicemq.broker.vhost;
 
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.capacity.SlowConsumerSettings;
-import io.sluicemq.broker.capacity.SlowConsumerTopicRules;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;
 import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.settings.SlowConsumerSettings;
+import io.sluicemq.broker.settings.SlowConsumerTopicRules;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;

@@ -2,6 +2,8 @@ package io.sluicemq.broker.capacity;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.testkit.ManualLoop;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.util.ArrayList;

@@ -3,6 +3,10 @@ package io.sluicemq.broker.capacity;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
+import io.sluicemq.broker.settings.SlowConsumerSettings;
 import io.sluicemq.testkit.ManualLoop;
 import org.junit.jupiter.api.Test;
 

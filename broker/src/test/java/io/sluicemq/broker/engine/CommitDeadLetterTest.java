@@ -5,14 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.session.BrokerSession;
-import io.sluicemq.broker.capacity.AddressFullPolicy;
-import io.sluicemq.broker.capacity.AddressSettings;
-import io.sluicemq.broker.capacity.AddressSettings.Rule;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.session.ServerSession;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.AddressSettings.Rule;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.util.List;

@@ -3,11 +3,11 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.broker.capacity.AddressFullPolicy;
-import io.sluicemq.broker.capacity.AddressSettings;
-import io.sluicemq.broker.capacity.AddressSettings.Rule;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.AddressSettings.Rule;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;

@@ -2,11 +2,11 @@ package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.config.BrokerConfig;
-import io.sluicemq.broker.confirm.CompletionParticipant;
+import io.sluicemq.broker.journal.CompletionParticipant;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.JournalState;

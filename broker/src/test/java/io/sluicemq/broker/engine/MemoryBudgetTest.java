@@ -4,8 +4,8 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import io.sluicemq.broker.alarm.ResourceAlarm;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.memory.ResourceAlarm;
 import io.sluicemq.testkit.LogCapture;
 import java.util.Map;
 import java.util.Optional;

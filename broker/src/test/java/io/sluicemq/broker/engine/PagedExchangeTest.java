@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.broker.capacity.AddressFullPolicy;
-import io.sluicemq.broker.capacity.AddressSettings;
-import io.sluicemq.broker.capacity.AddressSettings.Rule;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.AddressSettings.Rule;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;

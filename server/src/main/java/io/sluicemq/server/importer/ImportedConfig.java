@@ -1,8 +1,8 @@
 package io.sluicemq.server.importer;
 
 import io.sluicemq.base.option.ConfigProblem;
-import io.sluicemq.broker.capacity.AddressPattern;
-import io.sluicemq.broker.capacity.SlowConsumerTopicRules;
+import io.sluicemq.broker.settings.AddressPattern;
+import io.sluicemq.broker.settings.SlowConsumerTopicRules;
 import io.sluicemq.server.ConfigInspector;
 import java.util.LinkedHashSet;
 import java.util.List;

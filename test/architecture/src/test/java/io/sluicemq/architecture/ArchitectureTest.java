@@ -91,7 +91,7 @@ class ArchitectureTest {
                 .check(ProductionCode.CLASSES);
         // These enqueue only after capacity has been reserved.
         assertThat(methodsOf(broker + "queue.PreparedMessages")).contains("hold");
-        ArchitectureRules.onlyFrom(broker + "queue.PreparedMessages", "hold", broker + "xa.XaParticipant")
+        ArchitectureRules.onlyFrom(broker + "queue.PreparedMessages", "hold", broker + "transaction.XaParticipant")
                 .check(ProductionCode.CLASSES);
         ArchitectureRules.onlyFrom(request, "onAdmitted", broker + "admission.AdmissionController")
                 .check(ProductionCode.CLASSES);

@@ -1,6 +1,6 @@
 package io.sluicemq.campaign;
 
-import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;

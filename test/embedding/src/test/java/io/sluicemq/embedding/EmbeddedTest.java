@@ -3,7 +3,7 @@ package io.sluicemq.embedding;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.StartupException;

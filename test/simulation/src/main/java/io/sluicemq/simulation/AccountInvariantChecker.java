@@ -2,8 +2,6 @@ package io.sluicemq.simulation;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.BoundedUsage;
-import io.sluicemq.broker.capacity.AddressFullPolicy;
-import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.capacity.GateOracle;
@@ -12,6 +10,8 @@ import io.sluicemq.broker.engine.EngineInspector.BlockedRequestView;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueStatistics;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressLimits;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.IdentityHashMap;

@@ -1,12 +1,12 @@
 package io.sluicemq.broker.admission.credit;
 
 import io.sluicemq.broker.admission.AdmissionRequest;
-import io.sluicemq.broker.capacity.AddressFullPolicy;
-import io.sluicemq.broker.capacity.AddressLimits;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressLimits;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -2,10 +2,10 @@ package io.sluicemq.broker.queue.expiry;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.capacity.DeferralQueue;
 import io.sluicemq.broker.queue.consumer.QueueConsumers;
 import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.settings.DeferralQueue;
 import java.util.concurrent.TimeUnit;
 
 /** Deletes a queue that stays unused for {@code x-expires}. Runs whenever a started queue has no consumers. */

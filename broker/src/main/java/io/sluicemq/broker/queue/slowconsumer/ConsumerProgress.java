@@ -1,9 +1,9 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
-import io.sluicemq.broker.capacity.SlowConsumerSettings;
 import io.sluicemq.broker.queue.entry.ConsumerActivityListener;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.settings.SlowConsumerSettings;
 
 /**
  * One consumer's activity since the last slow-consumer check. Owned by the queue's loop. {@link #minMessages} and

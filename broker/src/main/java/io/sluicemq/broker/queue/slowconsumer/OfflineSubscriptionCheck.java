@@ -2,7 +2,6 @@ package io.sluicemq.broker.queue.slowconsumer;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.capacity.SlowConsumerSettings;
 import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.ReadyMessages;
@@ -10,6 +9,7 @@ import io.sluicemq.broker.queue.index.UnackedMessages;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.Action;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.EndReason;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.LagMeasurement;
+import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 

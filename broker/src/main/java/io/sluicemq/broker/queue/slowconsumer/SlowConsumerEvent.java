@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
-import io.sluicemq.broker.capacity.SlowConsumerSettings;
+import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
 
 /**

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
-import io.sluicemq.broker.capacity.SlowConsumerSettings;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.LagMeasurement;
+import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

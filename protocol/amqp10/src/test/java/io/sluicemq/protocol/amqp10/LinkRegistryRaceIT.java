@@ -2,8 +2,8 @@ package io.sluicemq.protocol.amqp10;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.broker.capacity.AddressFullPolicy;
-import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
 import java.nio.charset.StandardCharsets;

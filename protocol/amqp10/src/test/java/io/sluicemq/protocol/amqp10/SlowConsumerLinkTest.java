@@ -3,11 +3,11 @@ package io.sluicemq.protocol.amqp10;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
-import io.sluicemq.broker.capacity.AddressSettings;
-import io.sluicemq.broker.capacity.SlowConsumerPolicy;
-import io.sluicemq.broker.capacity.SlowConsumerSettings;
-import io.sluicemq.broker.capacity.SlowConsumerTopicRules;
-import io.sluicemq.broker.capacity.SlowConsumerTopicRules.TopicRule;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
+import io.sluicemq.broker.settings.SlowConsumerSettings;
+import io.sluicemq.broker.settings.SlowConsumerTopicRules;
+import io.sluicemq.broker.settings.SlowConsumerTopicRules.TopicRule;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.apache.qpid.protonj2.types.transport.AmqpError;

@@ -3,9 +3,9 @@ package io.sluicemq.protocol.amqp10;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
-import io.sluicemq.broker.capacity.AddressSettings;
-import io.sluicemq.broker.capacity.SlowConsumerPolicy;
-import io.sluicemq.broker.capacity.SlowConsumerSettings;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
+import io.sluicemq.broker.settings.SlowConsumerSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import java.util.List;
 import java.util.Map;

@@ -3,7 +3,7 @@ package io.sluicemq.protocol.amqp10;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.topology.RedeliveryBackoff;
-import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import java.util.Collections;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.sluicemq.campaign.full;
 
-import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressState;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.campaign.full.JmsPublisher.Mode;
 import io.sluicemq.server.AddressOptions;

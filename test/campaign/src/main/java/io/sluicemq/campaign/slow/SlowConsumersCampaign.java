@@ -2,8 +2,8 @@ package io.sluicemq.campaign.slow;
 
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.broker.capacity.SlowConsumerPolicy;
 import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.server.SlowConsumerOptions;
 import java.io.IOException;

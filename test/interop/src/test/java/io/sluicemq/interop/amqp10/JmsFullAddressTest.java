@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.broker.capacity.AddressFullPolicy;
 import io.sluicemq.broker.capacity.AddressState;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;

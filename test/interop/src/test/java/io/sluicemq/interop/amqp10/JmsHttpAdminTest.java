@@ -3,7 +3,7 @@ package io.sluicemq.interop.amqp10;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SluiceMQ;
 import jakarta.jms.Connection;

@@ -10,7 +10,7 @@ import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;

@@ -4,7 +4,7 @@ import static org.apache.qpid.jms.Session.NO_ACKNOWLEDGE;
 import static org.apache.qpid.jms.Session.PRE_ACKNOWLEDGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.broker.capacity.SlowConsumerPolicy;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.qpid.QpidClient;
 import io.sluicemq.server.AddressOptions;

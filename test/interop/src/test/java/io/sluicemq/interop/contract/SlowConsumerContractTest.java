@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.AlreadyClosedException;
-import io.sluicemq.broker.capacity.SlowConsumerPolicy;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.interop.contract.ContractDestination.Kind;
 import io.sluicemq.interop.contract.ContractSession.AckMode;
 import io.sluicemq.interop.contract.ContractSession.Receiver;

@@ -10,7 +10,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
 import com.rabbitmq.client.ShutdownSignalException;
 import com.rabbitmq.client.impl.Method;
-import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.campaign.RawAmqp091Client;
 import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.BackgroundPublisher;

@@ -9,7 +9,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.interop.lab.BackgroundPublisher;
 import io.sluicemq.interop.lab.BackgroundPublisher.Mode;
 import io.sluicemq.interop.lab.BugReport;

@@ -9,7 +9,7 @@ import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.interop.lab.BackgroundPublisher;
 import io.sluicemq.interop.lab.BackgroundPublisher.Mode;

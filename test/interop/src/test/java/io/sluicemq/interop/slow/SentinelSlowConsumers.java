@@ -1,7 +1,7 @@
 package io.sluicemq.interop.slow;
 
 import com.rabbitmq.client.Channel;
-import io.sluicemq.broker.capacity.SlowConsumerPolicy;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SlowConsumerOptions;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Delivery;
-import io.sluicemq.broker.capacity.SlowConsumerPolicy;
 import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.hostile.Amqp10HostileClient;
 import io.sluicemq.interop.amqp10.QpidJmsClient;

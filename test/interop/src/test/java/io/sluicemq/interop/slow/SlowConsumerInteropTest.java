@@ -12,7 +12,7 @@ import com.rabbitmq.client.DefaultConsumer;
 import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
-import io.sluicemq.broker.capacity.SlowConsumerPolicy;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.SlowConsumerOptions;

@@ -3,8 +3,8 @@ package io.sluicemq.interop.slow;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
-import io.sluicemq.broker.capacity.SlowConsumerPolicy;
 import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;

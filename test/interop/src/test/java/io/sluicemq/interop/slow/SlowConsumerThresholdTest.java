@@ -8,7 +8,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.DefaultConsumer;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.Envelope;
-import io.sluicemq.broker.capacity.SlowConsumerPolicy;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.DeliveryRecorder;

@@ -2,7 +2,7 @@ package io.sluicemq.interop.tools;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.broker.capacity.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.AddressOptions;

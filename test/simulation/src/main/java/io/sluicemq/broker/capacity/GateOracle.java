@@ -1,6 +1,8 @@
 package io.sluicemq.broker.capacity;
 
 import io.sluicemq.base.BoundedUsage;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressLimits;
 import java.util.List;
 
 /** Decides from limits and usage, independently of the gate, whether a producer should be blocked. */

@@ -2,8 +2,8 @@ package io.sluicemq.simulation.link;
 
 import static io.sluicemq.simulation.SimulationProfile.oneOf;
 
-import io.sluicemq.broker.capacity.AddressFullPolicy;
-import io.sluicemq.broker.capacity.AddressSettings;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.simulation.InvariantViolationError;
 import java.time.Duration;
 import java.util.ArrayList;

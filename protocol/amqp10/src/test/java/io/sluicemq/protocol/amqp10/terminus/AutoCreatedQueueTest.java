@@ -3,9 +3,9 @@ package io.sluicemq.protocol.amqp10.terminus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.topology.DeadLetterSettings;
-import io.sluicemq.broker.capacity.AddressSettings;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.session.ServerSession;
+import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import java.util.List;
 import java.util.Map;

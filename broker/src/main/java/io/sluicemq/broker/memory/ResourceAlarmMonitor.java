@@ -1,4 +1,4 @@
-package io.sluicemq.broker.alarm;
+package io.sluicemq.broker.memory;
 
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ResourceAlarmView;

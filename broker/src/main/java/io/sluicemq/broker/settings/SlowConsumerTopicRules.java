@@ -1,4 +1,4 @@
-package io.sluicemq.broker.capacity;
+package io.sluicemq.broker.settings;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;

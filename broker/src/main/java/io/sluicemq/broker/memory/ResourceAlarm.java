@@ -1,4 +1,4 @@
-package io.sluicemq.broker.alarm;
+package io.sluicemq.broker.memory;
 
 /**
  * A memory alarm, a disk alarm, or both.

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.confirm;
+package io.sluicemq.broker.journal;
 
 import io.sluicemq.api.Completion;
 

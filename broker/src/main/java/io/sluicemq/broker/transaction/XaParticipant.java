@@ -1,4 +1,4 @@
-package io.sluicemq.broker.xa;
+package io.sluicemq.broker.transaction;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery;
@@ -9,8 +9,6 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.transaction.AdmittedTransaction;
-import io.sluicemq.broker.transaction.LocalTransaction;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.capacity;
+package io.sluicemq.broker.settings;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.capacity;
+package io.sluicemq.broker.settings;
 
 /** The action taken when a message arrives at a full address. */
 public enum AddressFullPolicy {

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.capacity;
+package io.sluicemq.broker.settings;
 
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import java.util.concurrent.TimeUnit;

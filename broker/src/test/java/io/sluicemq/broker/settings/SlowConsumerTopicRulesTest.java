@@ -1,9 +1,9 @@
-package io.sluicemq.broker.capacity;
+package io.sluicemq.broker.settings;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
-import io.sluicemq.broker.capacity.SlowConsumerTopicRules.TopicRule;
+import io.sluicemq.broker.settings.SlowConsumerTopicRules.TopicRule;
 import java.util.ArrayList;
 import java.util.List;
 import net.jqwik.api.Arbitraries;

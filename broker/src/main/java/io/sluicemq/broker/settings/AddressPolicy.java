@@ -1,4 +1,4 @@
-package io.sluicemq.broker.capacity;
+package io.sluicemq.broker.settings;
 
 import io.sluicemq.api.admin.PolicyDefinition;
 import java.util.Collections;

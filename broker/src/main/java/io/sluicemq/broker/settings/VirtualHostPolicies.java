@@ -1,4 +1,4 @@
-package io.sluicemq.broker.capacity;
+package io.sluicemq.broker.settings;
 
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.link.LinkQueueSpec;

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.xa;
+package io.sluicemq.broker.transaction;
 
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.XaBranchView;

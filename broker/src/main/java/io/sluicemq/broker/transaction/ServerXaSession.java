@@ -1,4 +1,4 @@
-package io.sluicemq.broker.xa;
+package io.sluicemq.broker.transaction;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery;
@@ -9,7 +9,6 @@ import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.transaction.LocalTransaction;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

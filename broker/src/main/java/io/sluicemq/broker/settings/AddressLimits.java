@@ -1,4 +1,4 @@
-package io.sluicemq.broker.capacity;
+package io.sluicemq.broker.settings;
 
 /**
  * The size limits of an address and the policy applied when it is full. Any limit may be {@link #NONE}.

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.capacity;
+package io.sluicemq.broker.settings;
 
 /** The action taken when a slow consumer is detected. */
 public enum SlowConsumerPolicy {

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.capacity;
+package io.sluicemq.broker.settings;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
