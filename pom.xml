@@ -19,7 +19,7 @@
     <module>broker</module>
     <module>protocol/common</module>
     <module>protocol/amqp091</module>
-    <module>protocol/core</module>
+    <module>protocol/artemis</module>
     <module>protocol/amqp010</module>
     <module>protocol/openwire</module>
     <module>protocol/amqp10</module>
@@ -289,7 +289,7 @@
       </dependency>
       <dependency>
         <groupId>io.sluicemq</groupId>
-        <artifactId>sluicemq-protocol-core</artifactId>
+        <artifactId>sluicemq-protocol-artemis</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -26,7 +26,7 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-protocol-core</artifactId>
+      <artifactId>sluicemq-protocol-artemis</artifactId>
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>

@@ -48,7 +48,7 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-protocol-core</artifactId>
+      <artifactId>sluicemq-protocol-artemis</artifactId>
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>

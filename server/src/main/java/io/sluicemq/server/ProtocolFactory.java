@@ -14,7 +14,7 @@ import io.sluicemq.protocol.amqp10.bridge.BrokerLinkEngine;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolProvider;
 import io.sluicemq.protocol.common.ProtocolSettings;
-import io.sluicemq.protocol.core.CoreProvider;
+import io.sluicemq.protocol.artemis.CoreProvider;
 import io.sluicemq.protocol.openwire.OpenWireProvider;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.SelectorFilters;

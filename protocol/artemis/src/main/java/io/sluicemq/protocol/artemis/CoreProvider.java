@@ -1,0 +1,26 @@
+package io.sluicemq.protocol.artemis;
+
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.protocol.common.ProtocolContext;
+import io.sluicemq.protocol.common.ProtocolProvider;
+import io.sluicemq.protocol.common.SignatureProtocol;
+import io.sluicemq.protocol.artemis.message.CoreDialect;
+import io.sluicemq.protocol.artemis.message.CoreMessageFormat;
+import java.util.List;
+
+/** Registers the Core protocol, as spoken by the HornetQ and ActiveMQ Artemis clients. */
+public final class CoreProvider implements ProtocolProvider {
+    static final String NAME = "Core";
+
+    @Override
+    public MessageFormat format() {
+        return CoreMessageFormat.INSTANCE;
+    }
+
+    @Override
+    public Protocol create(ProtocolContext context) {
+        List<String> signatures = List.of(CoreDialect.ARTEMIS.name(), CoreDialect.HORNETQ.name());
+        return new SignatureProtocol(NAME, 0, signatures, transport -> new CoreConnection(transport, context));
+    }
+}

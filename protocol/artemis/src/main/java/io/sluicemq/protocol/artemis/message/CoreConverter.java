@@ -1,0 +1,183 @@
+package io.sluicemq.protocol.artemis.message;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Property;
+import io.sluicemq.api.value.Binary;
+import io.sluicemq.api.value.UnsignedInteger;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
+import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
+import io.sluicemq.protocol.common.conversion.JmsMessageType;
+import io.sluicemq.protocol.artemis.codec.PacketReader;
+import java.time.Instant;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.BiConsumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Converts between Core messages and the protocol-neutral form, as docs/core.md describes. Never fails. */
+final class CoreConverter {
+    static final String JMS_GROUP_SEQUENCE = "JMSXGroupSeq";
+
+    private static final String CORRELATION_ID = "JMSCorrelationID";
+    private static final String NATIVE_MESSAGE_ID = "NATIVE_MESSAGE_ID";
+
+    /** More than a Core header can hold, and less than {@link PacketReader} decodes. */
+    private static final int MAX_PROPERTIES = 60_000;
+
+    private static final Pattern UUID_ID =
+            Pattern.compile("(?:ID:)?(\\p{XDigit}{8}(?:-\\p{XDigit}{4}){4}\\p{XDigit}{8})");
+
+    /** The properties that describe the Core encoding or connection, and so do not cross protocols. */
+    private static final Set<String> INTERNAL =
+            Set.of(CoreHeader.ROUTING_TYPE, CoreHeader.LARGE_SIZE, CoreHeader.COMPRESSED, CoreHeader.REPLY_NAME,
+                    "__AMQ_CID");
+
+    private static final Map<Property, String> NAMES = Map.of(
+            Property.SUBJECT, "JMSType",
+            Property.CORRELATION_ID, CORRELATION_ID,
+            Property.GROUP_ID, CoreHeader.GROUP_ID,
+            Property.CONTENT_TYPE, "_AMQ_CONTENT_TYPE",
+            Property.CONTENT_ENCODING, "JMS_AMQP_ContentEncoding",
+            Property.REPLY_TO_GROUP_ID, "JMS_AMQP_ReplyToGroupID");
+
+    private CoreConverter() {}
+
+    static PortableMessage toPortable(Message message) {
+        CoreHeader header = new CoreHeader(message.header());
+        Map<String, @Nullable Object> headers = header.properties();
+        Map<Property, Object> properties = takeProperties(headers);
+        Map<String, @Nullable Object> annotations = new LinkedHashMap<>();
+        if (header.jmsMessageId() instanceof String id) {
+            properties.put(Property.MESSAGE_ID, id);
+        }
+        if (header.group() instanceof String group) {
+            properties.put(Property.GROUP_ID, group);
+            headers.remove("JMSXGroupID");
+        }
+        if (header.timestamp() > 0) {
+            properties.put(Property.CREATION_TIME, Instant.ofEpochMilli(header.timestamp()));
+        }
+        if (header.expiration() > 0 && message.ttlMillis() != Message.NO_TTL) {
+            properties.put(Property.EXPIRY_TIME, Instant.ofEpochMilli(header.expiration()));
+        }
+        if (headers.remove(CoreHeader.REPLY_TO) instanceof String address) {
+            JmsDestination to = qualifiedReplyTo(header, address);
+            properties.put(Property.REPLY_TO, to.name());
+            annotations.put(PortableMessage.JMS_REPLY_TO, CoreDialect.kindOf(to));
+        }
+        CoreBodyConverter.Decoded content = CoreBodyConverter.decode(header, message.body());
+        annotations.put(PortableMessage.JMS_TYPE, content.type().code());
+        if (content.type() == JmsMessageType.OBJECT) {
+            properties.put(Property.CONTENT_TYPE, JmsMessageType.JAVA_OBJECT);
+        } else if (content.type() == JmsMessageType.TEXT) {
+            properties.putIfAbsent(Property.CONTENT_TYPE, "text/plain");
+        } else if (content.deflated()) {
+            properties.put(Property.CONTENT_ENCODING, "deflate");
+        }
+        return new PortableMessage(header.priority(), properties, annotations, headers, message.deaths(),
+                content.body());
+    }
+
+    /** Returns the reply destination under the name that other protocols and linked brokers use. */
+    static JmsDestination qualifiedReplyTo(CoreHeader header, String address) {
+        JmsDestination to = parseReplyTo(address);
+        boolean generated = to.temporary() || UUID_ID.matcher(to.name()).matches();
+        // A message that a client has forwarded may still have the name of an earlier destination.
+        return generated && header.property(CoreHeader.REPLY_NAME) instanceof String name && name.contains(to.name())
+                ? new JmsDestination(name, to.topic(), to.temporary())
+                : to;
+    }
+
+    private static JmsDestination parseReplyTo(String address) {
+        for (CoreDialect dialect : CoreDialect.values()) {
+            if (dialect.parse(address) instanceof JmsDestination destination) {
+                return destination;
+            }
+        }
+        return new JmsDestination(address, false, false);
+    }
+
+    private static Map<Property, Object> takeProperties(Map<String, @Nullable Object> headers) {
+        Map<Property, Object> properties = new EnumMap<>(Property.class);
+        headers.keySet().removeIf(name -> INTERNAL.contains(name) || DeadLetterHeaders.isHistory(name));
+        if (headers.get(CORRELATION_ID) instanceof Binary id) {
+            properties.put(Property.CORRELATION_ID, id);
+        }
+        NAMES.forEach((property, name) -> {
+            if (headers.remove(name) instanceof String text) {
+                properties.put(property, text);
+            }
+        });
+        for (String name : List.of(JMS_GROUP_SEQUENCE, CoreHeader.GROUP_SEQUENCE)) {
+            if (headers.remove(name) instanceof Integer number) {
+                properties.put(Property.GROUP_SEQUENCE, new UnsignedInteger.OfInt(Integer.toUnsignedLong(number)));
+            }
+        }
+        return properties;
+    }
+
+    static ForeignMessageCache.Converted<byte[]> fromPortable(Message message, PortableMessage portable) {
+        Map<String, @Nullable Object> properties = new LinkedHashMap<>();
+        BiConsumer<String, @Nullable Object> copy = (name, value) -> {
+            if (!name.startsWith("x-opt-") && !INTERNAL.contains(name) && properties.size() < MAX_PROPERTIES) {
+                properties.put(name, value);
+            }
+        };
+        portable.annotations().forEach(copy);
+        portable.headers().forEach(copy);
+        portable.properties().forEach((property, value) -> {
+            if (NAMES.get(property) instanceof String name) {
+                properties.put(name, value instanceof Binary ? value : value.toString());
+            }
+        });
+        if (portable.get(Property.GROUP_SEQUENCE) instanceof UnsignedInteger number) {
+            properties.put(CoreHeader.GROUP_SEQUENCE, (int) number.value());
+        }
+        if (portable.get(Property.USER_ID) instanceof Binary user) {
+            properties.put("_AMQ_VALIDATED_USER", new String(user.bytes(), UTF_8));
+        }
+        if (portable.text(Property.REPLY_TO) instanceof String address) {
+            int kind = portable.annotations().get(PortableMessage.JMS_REPLY_TO) instanceof Byte code ? code : 0;
+            properties.put(CoreHeader.REPLY_TO, CoreDialect.ARTEMIS.prefixed(CoreDialect.destination(address, kind)));
+        }
+        properties.put(CoreHeader.ROUTING_TYPE, routingTypeOf(message));
+        UUID id = toUuid(portable.get(Property.MESSAGE_ID), properties);
+        JmsMessageType type = CoreBodyConverter.typeOf(portable);
+        CoreHeader header = CoreHeader.of(
+                id,
+                CoreBodyConverter.codeOf(type),
+                message.durable(),
+                portable.get(Property.EXPIRY_TIME) instanceof Instant time ? time.toEpochMilli() : 0,
+                portable.get(Property.CREATION_TIME) instanceof Instant time ? time.toEpochMilli() : 0,
+                portable.jmsPriority(),
+                properties);
+        return new ForeignMessageCache.Converted<>(header.bytes(), CoreBodyConverter.encode(type, portable.body()));
+    }
+
+    static byte routingTypeOf(Message message) {
+        return message.exchange().isEmpty() ? CoreHeader.ANYCAST : CoreHeader.MULTICAST;
+    }
+
+    /** An ID that is not a UUID moves to a property and is replaced by a name-based UUID. */
+    private static @Nullable UUID toUuid(@Nullable Object id, Map<String, @Nullable Object> properties) {
+        if (id == null) {
+            return null;
+        }
+        Matcher uuid = UUID_ID.matcher(id.toString());
+        if (uuid.matches()) {
+            return UUID.fromString(uuid.group(1));
+        }
+        properties.put(NATIVE_MESSAGE_ID, id);
+        return UUID.nameUUIDFromBytes(id instanceof Binary binary ? binary.bytes() : id.toString().getBytes(UTF_8));
+    }
+}

@@ -1,0 +1,43 @@
+package io.sluicemq.protocol.artemis.message;
+
+import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.protocol.artemis.codec.PacketReader;
+import io.sluicemq.protocol.artemis.codec.PacketWriter;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A message as a producer sent it.
+ *
+ * @param address null for the session's default address
+ */
+public record IncomingCoreMessage(@Nullable String address, CoreHeader header, byte[] body) {
+    /** Reads the message in a send packet: the position of the body's end, the body, and the header. */
+    public static IncomingCoreMessage read(PacketReader in, CoreDialect dialect) {
+        int endOfMessageField = dialect == CoreDialect.HORNETQ ? Integer.BYTES : 0;
+        byte[] body = in.bytes(in.int32() - PacketWriter.HEADER_BYTES - endOfMessageField);
+        in.skip(endOfMessageField);
+        return readHeader(in, dialect, body);
+    }
+
+    public static IncomingCoreMessage readHeader(PacketReader in, CoreDialect dialect, byte[] body) {
+        in.skip(Long.BYTES); // the broker assigns the message ID
+        return new IncomingCoreMessage(in.bool() ? in.name() : null, CoreHeader.read(in, dialect), body);
+    }
+
+    public byte routingType() {
+        return header.property(CoreHeader.ROUTING_TYPE) instanceof Byte type ? type : CoreHeader.UNSPECIFIED;
+    }
+
+    public Message toMessage(String exchange, String routingKey, @Nullable Object publisher, long nowMillis) {
+        long ttl = header.expiration() <= 0 ? Message.NO_TTL : Math.max(0, header.expiration() - nowMillis);
+        Message message = new Message(
+                CoreMessageFormat.INSTANCE, exchange, routingKey, List.of(), header.bytes(), body, header.durable(),
+                header.priority(), ttl, publisher);
+        if (header.property(CoreHeader.SCHEDULED_DELIVERY) instanceof Number time && time.longValue() > nowMillis) {
+            message.notBefore(time.longValue());
+        }
+        return message.group(header.group()).duplicateId(DuplicateId.ofHeader(header.property(DuplicateId.HEADER)));
+    }
+}

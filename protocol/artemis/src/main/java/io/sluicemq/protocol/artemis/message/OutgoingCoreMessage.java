@@ -1,0 +1,137 @@
+package io.sluicemq.protocol.artemis.message;
+
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.connection.FramedBody;
+import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
+import io.sluicemq.protocol.artemis.codec.PacketType;
+import io.sluicemq.protocol.artemis.codec.PacketWriter;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A message as a consumer receives it.
+ *
+ * @param header a {@link CoreHeader} in the consumer's dialect
+ * @param large whether the body follows in continuation packets
+ */
+public record OutgoingCoreMessage(CoreDialect dialect, byte[] header, Body.Data body, boolean large) {
+    private static final ForeignMessageCache<byte[]> FOREIGN = new ForeignMessageCache<>(CoreConverter::fromPortable);
+    private static final int CHUNK_BYTES = 100 * 1024;
+
+    /** The packet header, the chunk's length, the flag that more follow, and the consumer ID. */
+    private static final int CHUNK_OVERHEAD_BYTES = PacketWriter.HEADER_BYTES + Integer.BYTES + 1 + Long.BYTES;
+
+    /**
+     * Prepares a message. An ordinary message from one Artemis client to another keeps its bytes.
+     *
+     * @param expiresAtMillis see {@link Delivery#expiresAtMillis}
+     * @param largeBytes the body size above which the client expects a large message
+     */
+    public static OutgoingCoreMessage of(Message message, long expiresAtMillis, CoreDialect dialect, int largeBytes) {
+        ForeignMessageCache.Converted<byte[]> content = message.format() instanceof CoreMessageFormat
+                ? new ForeignMessageCache.Converted<>(message.header(), new Body.Data(message.body()))
+                : FOREIGN.convert(message);
+        CoreHeader header = new CoreHeader(content.header());
+        if (!message.path().isEmpty()
+                && header.property(CoreHeader.REPLY_NAME) != null
+                && header.property(CoreHeader.REPLY_TO) instanceof String address) {
+            // Only the sender's broker knows a temporary destination by the name that the client chose.
+            header = header.withProperty(
+                    CoreHeader.REPLY_TO, CoreDialect.ARTEMIS.prefixed(CoreConverter.qualifiedReplyTo(header, address)));
+        }
+        boolean large = content.body().length() > Math.clamp(largeBytes, 1, FramedBody.MIN_BYTES);
+        long expiration = expiration(message, header.expiration(), expiresAtMillis);
+        if (large || dialect == CoreDialect.HORNETQ || expiration != header.expiration()
+                || !message.deaths().isEmpty() || !header.hasValidPriority()) {
+            Map<String, @Nullable Object> properties = header.properties();
+            if (large && !header.isCompressed()) {
+                properties.put(CoreHeader.LARGE_SIZE, (long) content.body().length());
+            }
+            addOrigin(message, dialect, properties);
+            if (dialect == CoreDialect.HORNETQ) {
+                properties.remove(CoreHeader.ROUTING_TYPE);
+                if (properties.remove(CoreHeader.GROUP_SEQUENCE) instanceof Integer sequence) {
+                    properties.put(CoreConverter.JMS_GROUP_SEQUENCE, sequence);
+                }
+            }
+            header = header.with(expiration, CoreDialect.ARTEMIS.translate(properties, dialect));
+        }
+        return new OutgoingCoreMessage(dialect, header.bytes(), content.body(), large);
+    }
+
+    /** A dead letter loses its expiration; otherwise the client would discard it. */
+    private static long expiration(Message message, long sent, long expiresAtMillis) {
+        if (message.ttlMillis() == Message.NO_TTL) {
+            return 0;
+        }
+        return sent != 0 || expiresAtMillis == Delivery.NEVER ? sent : expiresAtMillis;
+    }
+
+    private static void addOrigin(Message message, CoreDialect dialect, Map<String, @Nullable Object> properties) {
+        if (message.deaths().isEmpty()) {
+            return;
+        }
+        DeadLetterEvent death = message.deaths().getFirst();
+        JmsDestination origin = destinationOf(
+                death.exchange(), death.routingKeys().isEmpty() ? "" : death.routingKeys().getFirst());
+        String address = dialect == CoreDialect.HORNETQ ? dialect.prefixed(origin) : origin.name();
+        properties.put("_AMQ_ORIG_ADDRESS", address);
+        properties.put("_AMQ_ORIG_QUEUE", origin.topic() ? death.queue() : address);
+        properties.put(CoreHeader.ROUTING_TYPE, CoreConverter.routingTypeOf(message));
+        if (death.reason() == DeadLetterEvent.Reason.EXPIRED) {
+            properties.put("_AMQ_ACTUAL_EXPIRY", death.firstTimeMillis());
+        }
+    }
+
+    /** Returns the queue or topic to which a message with this route was sent. */
+    public static JmsDestination destinationOf(String exchange, String routingKey) {
+        boolean byKey = exchange.isEmpty() || exchange.equals(AddressOperations.TOPIC_EXCHANGE);
+        return new JmsDestination(byKey ? routingKey : exchange, !exchange.isEmpty(), false);
+    }
+
+    /** Returns the response to a forced delivery. Its priority of 0 puts it behind all messages in the client. */
+    public static OutgoingCoreMessage endMarker(CoreDialect dialect, long sequence) {
+        CoreHeader header = CoreHeader.of(null, 0, false, 0, 0, 0, Map.of("_hornetq.forced.delivery.seq", sequence));
+        return new OutgoingCoreMessage(dialect, header.bytes(), new Body.Data(new byte[0]), false);
+    }
+
+    /**
+     * Writes the only packet or, for a large message, the first. Returns its size in bytes.
+     *
+     * @param address an encoded, nullable SimpleString
+     */
+    public int write(PacketWriter out, long channel, long consumer, long id, byte[] address, int deliveryCount) {
+        if (large) {
+            out.begin(PacketType.RECEIVE_LARGE, channel).int64(consumer).int32(deliveryCount).int64(body.length());
+            return out.int64(id).bytes(address).bytes(header).end();
+        }
+        boolean hornetQ = dialect == CoreDialect.HORNETQ;
+        int endOfBody = PacketWriter.HEADER_BYTES + (hornetQ ? Integer.BYTES : 0) + body.length();
+        out.begin(PacketType.RECEIVE, channel).int32(endOfBody).bytes(body.bytes(), body.from(), body.length());
+        if (hornetQ) {
+            out.int32(endOfBody + Integer.BYTES + Long.BYTES + address.length + header.length);
+        }
+        return out.int64(id).bytes(address).bytes(header).int64(consumer).int32(deliveryCount).end();
+    }
+
+    /** Returns the packets that follow the first packet of a large message. */
+    public FramedBody continuations(long channel, long consumer) {
+        return new FramedBody(body.bytes(), body.from(), body.length(), CHUNK_BYTES, CHUNK_OVERHEAD_BYTES) {
+            @Override
+            protected byte[] prefix(int size, boolean first, boolean last) {
+                PacketWriter out = new PacketWriter().int32(size + CHUNK_OVERHEAD_BYTES - Integer.BYTES);
+                return out.int8(PacketType.RECEIVE_CONTINUATION).int64(channel).int32(size).toBytes();
+            }
+
+            @Override
+            protected byte[] suffix(boolean last) {
+                return new PacketWriter().bool(!last).int64(consumer).toBytes();
+            }
+        };
+    }
+}

@@ -1,5 +1,0 @@
-/** The packet types and primitive encodings of the Core protocol. */
-@NullMarked
-package io.sluicemq.protocol.core.codec;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** The stored form of Core messages, their two wire forms, and their conversion. */
-@NullMarked
-package io.sluicemq.protocol.core.message;
-
-import org.jspecify.annotations.NullMarked;
