@@ -23,6 +23,7 @@
     <module>protocol/amqp010</module>
     <module>protocol/openwire</module>
     <module>protocol/amqp10</module>
+    <module>bridge</module>
     <module>security</module>
     <module>cluster</module>
     <module>transport</module>
@@ -345,6 +346,11 @@
       <dependency>
         <groupId>io.sluicemq</groupId>
         <artifactId>sluicemq-cli</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.sluicemq</groupId>
+        <artifactId>sluicemq-bridge</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -18,6 +18,10 @@
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-bridge</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-broker</artifactId>
     </dependency>
     <dependency>

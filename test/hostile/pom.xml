@@ -17,6 +17,12 @@
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-bridge</artifactId>
+      <version>${project.version}</version>
+      <classifier>tests</classifier>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-server</artifactId>
     </dependency>
     <dependency>

@@ -9,12 +9,12 @@ import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.amqp010.Amqp010Provider;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp091.Amqp091Provider;
-import io.sluicemq.protocol.amqp10.bridge.Amqp10Provider;
-import io.sluicemq.protocol.amqp10.bridge.BrokerLinkEngine;
+import io.sluicemq.protocol.amqp10.Amqp10Provider;
+import io.sluicemq.bridge.BrokerLinkEngine;
+import io.sluicemq.protocol.artemis.CoreProvider;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolProvider;
 import io.sluicemq.protocol.common.ProtocolSettings;
-import io.sluicemq.protocol.artemis.CoreProvider;
 import io.sluicemq.protocol.openwire.OpenWireProvider;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.SelectorFilters;
@@ -34,8 +34,8 @@ final class ProtocolFactory {
 
     /** @param virtualHosts a live, thread-safe view */
     ProtocolFactory(ServerConfig config, Set<String> virtualHosts, Supplier<BrokerLinkEngine> links) {
-        providers = List.of(new Amqp091Provider(), new Amqp10Provider(links), new Amqp010Provider(), new CoreProvider(),
-                new OpenWireProvider());
+        providers = List.of(new Amqp091Provider(), new Amqp10Provider(() -> links.get().protocol()),
+                new Amqp010Provider(), new CoreProvider(), new OpenWireProvider());
         settings = settingsOf(config, virtualHosts);
     }
 

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 /** Checks production classes against the architecture rules, and the module table against the build. */
 class ArchitectureTest {
     /** Packages whose objects are confined to one event loop. */
-    private static final String[] OWNED_BY_LOOPS = {"io.sluicemq.broker..", "io.sluicemq.protocol.."};
+    private static final String[] OWNED_BY_LOOPS = {"io.sluicemq.broker..", "io.sluicemq.protocol..", "io.sluicemq.bridge.."};
 
     private static final String LOG_EVENT = "io.sluicemq.base.LogEvent";
 
@@ -131,7 +131,7 @@ class ArchitectureTest {
                 "io.sluicemq.store..", "io.sluicemq.selector..", "io.sluicemq.broker..", "io.sluicemq.security..",
                 "io.sluicemq.transport..", "io.sluicemq.protocol.amqp091..", "io.sluicemq.protocol.amqp10..",
                 "io.sluicemq.management..", "io.sluicemq.server..", "io.sluicemq.junit..", "io.sluicemq.cli..",
-                "io.sluicemq.dist..").check(ProductionCode.CLASSES);
+                "io.sluicemq.dist..", "io.sluicemq.bridge..", "io.sluicemq.bench..", "io.sluicemq.importer..").check(ProductionCode.CLASSES);
     }
 
     /** A class name in a log line or stack trace must identify one class. */

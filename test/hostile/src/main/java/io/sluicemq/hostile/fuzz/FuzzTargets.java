@@ -13,7 +13,7 @@ import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.conversion.PortableToAmqp091Converter;
-import io.sluicemq.protocol.amqp10.bridge.LinkCodecRoundTrip;
+import io.sluicemq.bridge.LinkCodecRoundTrip;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;

@@ -11,7 +11,7 @@ import static io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.join;
 
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.amqp10.Amqp10Protocol;
-import io.sluicemq.protocol.amqp10.bridge.Amqp10Provider;
+import io.sluicemq.protocol.amqp10.Amqp10Provider;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.common.ProtocolContext;
 import java.util.List;

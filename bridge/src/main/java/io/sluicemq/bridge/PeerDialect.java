@@ -1,0 +1,77 @@
+package io.sluicemq.bridge;
+
+import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.messaging.Released;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.apache.qpid.protonj2.types.transport.Open;
+
+/** The conventions of the peer's product, which its open frame identifies. */
+enum PeerDialect {
+    SLUICEMQ,
+    RABBITMQ,
+    BROKER_J,
+    ACTIVEMQ,
+    /** Artemis and unknown products. */
+    GENERIC;
+
+    static PeerDialect of(Open open) {
+        LinkProperties properties = new LinkProperties(open.getProperties());
+        if (properties.text(LinkProperties.NODE) != null) {
+            return SLUICEMQ;
+        }
+        String product = String.valueOf(properties.map().get(Symbol.valueOf("product"))).toLowerCase(Locale.ROOT);
+        if (product.equals("activemq")) {
+            return ACTIVEMQ;
+        }
+        if (product.contains("rabbitmq")) {
+            return RABBITMQ;
+        }
+        return product.contains("qpid") || properties.map().containsKey(Symbol.valueOf("qpid.instance_name"))
+                ? BROKER_J
+                : GENERIC;
+    }
+
+    /** @param template null for the product's queue address */
+    String address(String template, String queue) {
+        String usual = this == RABBITMQ ? "/queues/" + LinkEntry.PLACEHOLDER : LinkEntry.PLACEHOLDER;
+        String name = this == RABBITMQ ? QpidAddressConverter.encoded(queue) : queue;
+        return Objects.requireNonNullElse(template, usual).replace(LinkEntry.PLACEHOLDER, name);
+    }
+
+    String topicAddress(String topic) {
+        return switch (this) {
+            case RABBITMQ -> address("/exchanges/amq.topic/" + LinkEntry.PLACEHOLDER, topic);
+            case BROKER_J -> "amq.topic/" + topic;
+            case ACTIVEMQ -> "topic://" + topic;
+            case SLUICEMQ, GENERIC -> topic;
+        };
+    }
+
+    /** Returns the value of the open frame's hostname field that selects a virtual host. */
+    String hostname(String virtualHost) {
+        return this == BROKER_J ? virtualHost : "vhost:" + virtualHost;
+    }
+
+    /** Returns the link properties that rank a receiver below the peer's own consumers. */
+    Map<Symbol, Object> lowPriority() {
+        return Map.of(Symbol.valueOf(this == RABBITMQ ? "rabbitmq:priority" : "priority"), -1);
+    }
+
+    /** Broker-J drops the connection if it reads settled and unsettled deliveries of one link in the same batch. */
+    boolean acceptsMixedSettlement() {
+        return this != BROKER_J;
+    }
+
+    /** Returns whether the outcome only means that a topic has no subscriber. */
+    boolean isUnroutable(DeliveryState outcome) {
+        return this == RABBITMQ && outcome instanceof Released;
+    }
+
+    boolean acceptsOtherUserIds() {
+        return this != RABBITMQ;
+    }
+}

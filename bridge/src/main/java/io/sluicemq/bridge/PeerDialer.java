@@ -1,0 +1,220 @@
+package io.sluicemq.bridge;
+
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.blocking.BlockingEpisode.Subject;
+import io.sluicemq.api.link.LinkConfig;
+import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.OutboundLogin;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Keeps a configured entry connected: tries its URLs in turn, backs off, and logs each reason for failure once. */
+@LoopOwned
+final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler, LinkedPeer.Listener {
+
+    private static final Logger LOG = LoggerFactory.getLogger(PeerDialer.class);
+
+    /** Some brokers refuse a connection just after they open it. */
+    private static final long STABLE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private static final int MAX_LOGGED_REASONS = 16;
+
+    private final BrokerLinkEngine engine;
+    private final LinkConfig config;
+    private final LinkEntry entry;
+    private final Loop loop;
+    private final UserPrincipal user;
+    private final RetryBackoff backoff;
+    private final LinkTimer timer;
+    private final LinkBlockRecorder blocks;
+    private final Set<String> logged = new HashSet<>();
+    private int urlIndex;
+    private String hostname;
+    private PeerDialect dialect = PeerDialect.GENERIC;
+    private TransportConnection transport;
+    private LinkedPeer peer;
+    private boolean open;
+    private boolean stopped;
+    private LinkState state = LinkState.CONNECTING;
+    private String reason = "";
+    private long sinceMillis;
+    private long sent;
+    private long received;
+
+    PeerDialer(BrokerLinkEngine engine, LinkConfig config, Loop loop) {
+        this.engine = engine;
+        this.config = config;
+        this.entry = LinkEntry.of(config);
+        this.loop = loop;
+        this.user = UserPrincipal.named(entry.label(), UserAccess.ALL.withLink(true));
+        this.backoff = new RetryBackoff(
+                entry.maxRetryInterval(), engine.environment().jitterSeed() + entry.name().hashCode());
+        this.timer = new LinkTimer(loop);
+        this.blocks = new LinkBlockRecorder(
+                engine.environment().broker().blockingEpisodes(loop),
+                new Subject(config.virtualHost(), entry.policy().mode().kind(), entry.name()));
+    }
+
+    LinkConfig config() {
+        return config;
+    }
+
+    @Override
+    public LinkEntry entry() {
+        return entry;
+    }
+
+    @Override
+    public Loop loop() {
+        return loop;
+    }
+
+    /** Starts to connect. The result completes once a static bridge's queues exist, regardless of the peer. */
+    CompletableFuture<Void> start() {
+        sinceMillis = loop.currentTimeMillis();
+        connect();
+        return entry.onDemand()
+                ? CompletableFuture.completedFuture(null)
+                : new BridgeQueueCreator(entry, loop).run(engine.environment().broker(), config.virtualHost(), user);
+    }
+
+    private LinkUrl url() {
+        return config.peer().urls().get(urlIndex);
+    }
+
+    private String hostnameFor(PeerDialect product) {
+        return config.peer().virtualHost() == null ? url().host() : product.hostname(config.peer().virtualHost());
+    }
+
+    private void connect() {
+        engine.environment().connector().connect(url(), config.peer().tls(), loop, this);
+    }
+
+    @Override
+    public ProtocolEngine onConnected(TransportConnection connected) {
+        transport = connected;
+        hostname = hostnameFor(dialect);
+        peer = new LinkedPeer(engine, entry, loop, url().toString(), user, this);
+        OutboundLogin login = new OutboundLogin(
+                connected.name() + " " + entry.name(), config.virtualHost(), user, hostname,
+                offered -> engine.environment().sasl().begin(config.peer(), offered, loop));
+        ProtocolEngine protocol = engine.protocol().initiate(connected, login, peer);
+        if (stopped) {
+            connected.abort();
+        }
+        return protocol;
+    }
+
+    @Override
+    public void onConnectFailed(String cause) {
+        retry(cause, false);
+    }
+
+    @Override
+    public boolean onOpened(LinkedPeer opened) {
+        open = !stopped && hostname.equals(hostnameFor(opened.dialect()));
+        if (open) {
+            blocks.clear();
+            engine.withLoginRetries(limiter -> limiter.remove(entry.name()));
+            timer.start(STABLE_NANOS, () -> {
+                logged.clear();
+                backoff.reset();
+                LogEvent.PEER_CONNECTED.log(LOG, "Connected {} to {}", entry.label(), url());
+            });
+        }
+        return open;
+    }
+
+    @Override
+    public void onClosed(LinkedPeer closed, String cause, boolean refused) {
+        timer.cancel();
+        sent += closed.sent();
+        received += closed.received();
+        if (open) {
+            sinceMillis = loop.currentTimeMillis();
+            if (!refused) {
+                backoff.reset();
+            }
+        }
+        peer = null;
+        transport = null;
+        open = false;
+        dialect = closed.dialect();
+        if (!stopped && dialect == PeerDialect.BROKER_J && !hostname.equals(hostnameFor(dialect))) {
+            connect(); // the product, which determines how to name the virtual host, was unknown until now
+        } else {
+            retry(cause, refused);
+        }
+    }
+
+    private void retry(String cause, boolean refused) {
+        if (stopped) {
+            return;
+        }
+        state = refused ? LinkState.REFUSED : LinkState.CONNECTING;
+        reason = config.peer().urls().size() == 1 ? cause : url() + ": " + cause;
+        blocks.update(state, List.of(url() + ": " + cause));
+        if (logged.size() < MAX_LOGGED_REASONS && logged.add(reason)) {
+            LogEvent.PEER_UNAVAILABLE.log(LOG, "No connection for {} to {}: {}", entry.label(), url(), cause);
+        }
+        urlIndex = (urlIndex + 1) % config.peer().urls().size();
+        if (cause.startsWith(OutboundLogin.FAILURE_PREFIX)) {
+            engine.withLoginRetries(limiter -> {
+                long minNanos = limiter.onFailure(entry.name());
+                loop.execute(() -> connectLater(minNanos));
+            });
+        } else {
+            connectLater(0);
+        }
+    }
+
+    private void connectLater(long minNanos) {
+        if (!stopped) {
+            timer.start(Math.max(minNanos, backoff.nextNanos()), this::connect);
+        }
+    }
+
+    @Override
+    public LinkStatus status(String outgoingQueue) {
+        LinkStatus live = open ? peer.status(outgoingQueue) : null;
+        return new LinkStatus(
+                entry.name(), entry.policy().mode(), config.virtualHost(), true, url().toString(),
+                open ? live.state() : state, open ? live.sinceMillis() : sinceMillis, open ? "" : reason,
+                sent + (open ? live.sent() : 0), received + (open ? live.received() : 0),
+                open ? live.links() : List.of());
+    }
+
+    @Override
+    public CompletableFuture<Void> stop() {
+        return stop(false);
+    }
+
+    /** @param removed whether the configuration no longer has an entry with this name */
+    CompletableFuture<Void> stop(boolean removed) {
+        stopped = true;
+        blocks.clear();
+        engine.withLoginRetries(limiter -> limiter.remove(entry.name()));
+        timer.cancel();
+        if (open) {
+            return peer.stop(removed);
+        }
+        if (transport != null) {
+            transport.abort();
+        }
+        return CompletableFuture.completedFuture(null);
+    }
+}

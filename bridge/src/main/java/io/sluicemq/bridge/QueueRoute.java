@@ -1,0 +1,328 @@
+package io.sluicemq.bridge;
+
+import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.api.link.QueueDemand;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LoopOwned;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * One queue in one direction on one connection. Decides when to attach, backs off after a failure and keeps the state
+ * shown to operators.
+ *
+ * <p>Invariant: at most one link is active, so two links of one connection never compete for a stream.
+ */
+@LoopOwned
+final class QueueRoute {
+
+    /** The local queue of an incoming link that only reads a high-water mark. */
+    static final String NO_QUEUE = "";
+
+    /** A link that has worked for this long has recovered, even if it has had no messages to transfer. */
+    private static final long RECOVERY_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** How long an unused route and the refusal of a message stay visible. */
+    private static final long RETENTION_NANOS = TimeUnit.SECONDS.toNanos(60);
+
+    private final LinkedPeer peer;
+    private final String queue;
+    private final String remoteAddress;
+    private final boolean outgoing;
+    private final LinkQueueSpec linkQueue;
+    private final RetryBackoff backoff;
+    private final LinkTimer retry;
+    private final LinkTimer recovery;
+    private final LinkTimer expiry;
+    /** Links that the peer has attached and that wait for the active one to end. */
+    private final ArrayDeque<RouteLink> waiting = new ArrayDeque<>(0);
+    private RouteLink link;
+    /** Null until the route is first blocked. */
+    private LinkBlockRecorder blocks;
+    /** Null unless this side watches the queue in order to initiate the link. */
+    private QueueDemand demand;
+    private boolean inDoubt;
+    private LinkState state = LinkState.NO_DEMAND;
+    private List<String> reasons = List.of();
+    private long sinceMillis;
+    private String failure;
+    private String loggedFailure;
+    private long loggedNanos;
+    private String refusedMessage;
+    private long refusedNanos;
+    private long messages;
+
+    QueueRoute(LinkedPeer peer, String queue, String remoteAddress, boolean outgoing, LinkQueueSpec linkQueue) {
+        this.linkQueue = linkQueue;
+        this.peer = peer;
+        this.queue = queue;
+        this.remoteAddress = remoteAddress;
+        this.outgoing = outgoing;
+        this.backoff =
+                new RetryBackoff(peer.entry().maxRetryInterval(), peer.environment().jitterSeed() + queue.hashCode());
+        this.retry = new LinkTimer(peer.loop());
+        this.recovery = new LinkTimer(peer.loop());
+        this.expiry = new LinkTimer(peer.loop());
+        this.sinceMillis = peer.loop().currentTimeMillis();
+    }
+
+    LinkedPeer peer() {
+        return peer;
+    }
+
+    String queue() {
+        return queue;
+    }
+
+    String remoteAddress() {
+        return remoteAddress;
+    }
+
+    boolean isOutgoing() {
+        return outgoing;
+    }
+
+    boolean isResolveOnly() {
+        return queue.equals(NO_QUEUE);
+    }
+
+    /** Returns the topics or replies that the route carries; null for an ordinary queue. */
+    LinkQueueSpec linkQueue() {
+        return linkQueue;
+    }
+
+    boolean carriesReplies() {
+        return linkQueue != null && linkQueue.isForReplies();
+    }
+
+    /** Every connection has routes for replies, so they are shown only once they are used or fail. */
+    boolean isVisible() {
+        return !isResolveOnly() && (!carriesReplies() || messages > 0 || failure != null);
+    }
+
+    QueueDemand demand() {
+        return demand;
+    }
+
+    boolean hasDemand() {
+        return demand != null && demand.hasDemand();
+    }
+
+    // ---- links
+
+    /** @param latest null if the queue was deleted */
+    void setDemand(QueueDemand latest) {
+        demand = latest;
+        if (latest == null && link != null) {
+            link.stop();
+        }
+        update();
+    }
+
+    void setInDoubt(boolean value) {
+        inDoubt = value;
+        if (value) {
+            peer.engine().inDoubt().startTimeout(peer.entry());
+        }
+    }
+
+    /** Resolves in-doubt messages that an earlier connection has left. A numbered link does so when it attaches. */
+    void resolve() {
+        inDoubt = true;
+        if (link != null && !peer.numbersMessages()) {
+            link.stop();
+        }
+        update();
+    }
+
+    /** Skips the back-off, because the peer has just attached for this queue and so has it now. */
+    void retryNow() {
+        if (failure != null && link == null) {
+            retry.cancel();
+            update();
+        }
+    }
+
+    /** If the peer was refused for lack of this queue, prompts it to retry by attaching a resolve-only link. */
+    void onQueueCreated() {
+        if (failure != null) {
+            retry.cancel();
+            resolve();
+        }
+    }
+
+    /** Adds a link that the peer has initiated. */
+    <T extends RouteLink> T accept(T attached) {
+        waiting.removeIf(RouteLink::isEnded);
+        waiting.add(attached);
+        update();
+        return attached;
+    }
+
+    void update() {
+        if (link == null) {
+            link = nextLink();
+            expiry.cancel();
+        }
+        if (link != null) {
+            link.activate();
+            if (!peer.isRunning()) {
+                link.stop();
+            }
+        } else if (!peer.isRunning()) {
+            remove();
+        } else if (!retry.isPending()) {
+            if (demand != null) {
+                recover();
+            }
+            setState(LinkState.NO_DEMAND, List.of());
+            if (demand == null && failure == null && !queueExists()) {
+                remove();
+            } else if (demand == null) {
+                expiry.start(RETENTION_NANOS + peer.entry().maxRetryInterval().toNanos(), this::remove);
+            }
+        }
+    }
+
+    private RouteLink nextLink() {
+        boolean mayInitiate = peer.isRunning() && !retry.isPending();
+        if (mayInitiate && inDoubt && queueExists()) {
+            return new RouteSender(this, RouteSender.Purpose.RESOLVE);
+        }
+        // A sender declares its link queue itself.
+        boolean needed = outgoing ? linkQueue != null || queueExists() : hasDemand();
+        if (!waiting.isEmpty() || !mayInitiate || demand == null || !needed) {
+            return waiting.poll();
+        }
+        if (TopicRoutes.unsupported(this) instanceof String reason) {
+            onFailure(reason);
+            retry.start(backoff.nextNanos(), this::update);
+            return null;
+        }
+        setState(LinkState.CONNECTING, List.of("waiting for the peer to attach the link"));
+        return outgoing ? new RouteSender(this, RouteSender.Purpose.PUSH) : new RouteReceiver(this, demand);
+    }
+
+    private boolean queueExists() {
+        return peer.session().addresses().queueExists(queue);
+    }
+
+    /** @param orderly whether this side stopped the link without an error */
+    void onLinkReleased(boolean orderly) {
+        link = null;
+        recovery.cancel();
+        if ((!orderly || inDoubt) && (demand != null || inDoubt || failure != null)) {
+            retry.start(backoff.nextNanos(), this::update);
+        }
+        update();
+    }
+
+    private void remove() {
+        retry.cancel();
+        expiry.cancel();
+        if (blocks != null) {
+            blocks.clear();
+        }
+        peer.remove(this);
+    }
+
+    // ---- state
+
+    void onEstablished() {
+        if (failure != null) {
+            recovery.start(RECOVERY_NANOS, this::recover);
+        }
+    }
+
+    /** @param healthy false if the link has already failed */
+    void onTransferred(boolean healthy) {
+        messages++;
+        peer.onTransferred(outgoing);
+        if (healthy) {
+            recover();
+        }
+    }
+
+    private void recover() {
+        backoff.reset();
+        if (failure != null) {
+            failure = null;
+            sinceMillis = peer.loop().currentTimeMillis();
+            recordBlock();
+        }
+    }
+
+    void onFailure(String reason) {
+        if (!peer.isRunning()) {
+            return;
+        }
+        recovery.cancel();
+        long now = peer.loop().nanoTime();
+        // A peer's text may differ on every attempt, and a queue at its limit fails and recovers continually.
+        if (loggedFailure == null || (!reason.equals(failure) && now - loggedNanos > RETENTION_NANOS)
+                || (failure == null && !reason.equals(loggedFailure))) {
+            loggedFailure = reason;
+            loggedNanos = now;
+            peer.log(LogEvent.FORWARDING_REFUSED, "Link refused for queue '{}': {}", queue, reason);
+        }
+        if (failure == null) {
+            sinceMillis = peer.loop().currentTimeMillis();
+        }
+        failure = reason;
+        recordBlock();
+    }
+
+    void onMessageRefused(String reason) {
+        if (!hasRefusedRecently()) {
+            refusedNanos = peer.loop().nanoTime();
+            sinceMillis = peer.loop().currentTimeMillis();
+            peer.log(LogEvent.FORWARDED_MESSAGE_REFUSED, "Message refused for queue '{}': {}", queue, reason);
+        }
+        refusedMessage = reason;
+    }
+
+    private boolean hasRefusedRecently() {
+        return refusedMessage != null && peer.loop().nanoTime() - refusedNanos < RETENTION_NANOS;
+    }
+
+    void setState(LinkState newState, List<String> newReasons) {
+        if (newState != state && failure == null) {
+            sinceMillis = peer.loop().currentTimeMillis();
+        }
+        state = newState;
+        reasons = newReasons;
+        recordBlock();
+    }
+
+    /** Attaching is routine, and a refused message does not stop the link, so neither counts as a block. */
+    private void recordBlock() {
+        if (failure == null && (!state.isBlocked() || state == LinkState.CONNECTING)) {
+            if (blocks != null) {
+                blocks.clear();
+            }
+        } else if (peer.isRunning() && isVisible()) {
+            if (blocks == null) {
+                blocks = peer.newBlockRecorder(queue, outgoing);
+            }
+            blocks.update(failure == null ? state : LinkState.REFUSED, failure == null ? reasons : List.of(failure));
+        }
+    }
+
+    LinkStatus.Destination status() {
+        LinkState shown = state;
+        List<String> causes = reasons;
+        if (failure != null) {
+            shown = LinkState.REFUSED;
+            causes = List.of(failure);
+        } else if (!state.isBlocked() && refusedMessage != null) {
+            shown = hasRefusedRecently() ? LinkState.REFUSED : state;
+            causes = List.of(refusedMessage);
+        }
+        return new LinkStatus.Destination(
+                queue, outgoing, shown, sinceMillis, causes, messages, link == null ? 0 : link.credit(),
+                link == null ? 0 : link.unsettled(), 0);
+    }
+}

@@ -1,0 +1,414 @@
+package io.sluicemq.bridge;
+
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.link.DemandSource;
+import io.sluicemq.api.link.LinkConsumerHandle;
+import io.sluicemq.api.link.LinkConsumerSpec;
+import io.sluicemq.api.link.LinkConsumerTarget;
+import io.sluicemq.api.link.LinkDelivery;
+import io.sluicemq.api.link.LinkInterest;
+import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
+import io.sluicemq.protocol.amqp10.message.ForeignMessageCodec;
+import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
+import io.sluicemq.protocol.amqp10.peer.PeerSender;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.messaging.Accepted;
+import org.apache.qpid.protonj2.types.messaging.Rejected;
+import org.apache.qpid.protonj2.types.transport.AmqpError;
+import org.apache.qpid.protonj2.types.transport.Attach;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
+import org.apache.qpid.protonj2.types.transport.Flow;
+import org.apache.qpid.protonj2.types.transport.LinkError;
+import org.apache.qpid.protonj2.types.transport.Role;
+
+/**
+ * Forwards a queue's messages over one AMQP link.
+ *
+ * <p>Invariant: numbered deliveries are sent in order and without omissions until the link ends. Between two SluiceMQ
+ * brokers the sender ends the link, because only it knows when nothing is in flight.
+ */
+@LoopOwned
+final class RouteSender extends RouteLink implements PeerSender.Handler, LinkConsumerTarget {
+
+    /** The allowance for the sections that are added to a message for another product. */
+    private static final int ENCODING_BYTES = 1024;
+
+    /** Rejections that concern the message itself. After any other, the link backs off and sends the message again. */
+    private static final List<Symbol> MESSAGE_ERRORS = Arrays.asList(
+            LinkError.MESSAGE_SIZE_EXCEEDED, AmqpError.DECODE_ERROR, AmqpError.INVALID_FIELD,
+            AmqpError.NOT_IMPLEMENTED);
+
+    private static final long NO_MARK = -1;
+
+    /** Why the link is attached. */
+    enum Purpose {
+        /** This side forwards regardless of demand. */
+        PUSH,
+        /** The peer has demand. */
+        PULL,
+        /** This side needs the peer's high-water mark for its in-doubt messages. */
+        RESOLVE
+    }
+
+    private record Settlement(Delivery delivery, Outcome outcome) {}
+
+    private final Purpose purpose;
+    private final boolean numbered;
+
+    /** Null unless the link sends from a link queue. */
+    private final InterestCodec interestCodec;
+
+    /** The peer's latest interests, until they are passed to the broker. */
+    private List<LinkInterest> interests;
+
+    private boolean declared;
+    private List<Settlement> settlements = new ArrayList<>(0);
+    private PeerSender link;
+    private Attach remote;
+    private LinkConsumerHandle consumer;
+    private boolean attachRequested;
+    private boolean started;
+    private boolean resolved;
+    private boolean drained;
+    private boolean finished;
+    private boolean nothingInDoubt;
+    private boolean peerMayReject;
+    private long mark = NO_MARK;
+    private boolean hasDemand;
+    private LinkState remoteState;
+    private List<String> remoteReasons = List.of();
+    private List<String> flowingReasons = List.of();
+    private long dispatched;
+    private long settled;
+    private long tags;
+
+    RouteSender(QueueRoute route, Purpose purpose) {
+        super(route);
+        this.purpose = purpose;
+        this.numbered = purpose == Purpose.RESOLVE || peer.numbersMessages() && !route.carriesReplies();
+        this.interestCodec = route.linkQueue() == null ? null : new InterestCodec();
+    }
+
+    @Override
+    public void onAttach(PeerSender attached, Attach attach) {
+        link = attached;
+        remote = attach;
+        if (interestCodec != null && consumer != null && !isStopping()) {
+            start(); // until then the link keeps only the latest flow frame, but interests may span several
+        }
+        schedule();
+    }
+
+    @Override
+    void evaluate() {
+        boolean ending = isEnded() || isStopping();
+        if (ending && started && !finished) {
+            consumer.limit(0); // before settling, so that requeued messages are not dispatched again
+        }
+        settle();
+        if (ending) {
+            finish();
+        } else if (!started) {
+            open();
+        } else if (numbered && !resolved) {
+            if (mark != NO_MARK) {
+                consumer.resolve(mark, request(done -> resolved = true));
+            }
+        } else if (purpose == Purpose.RESOLVE) {
+            stop();
+        } else {
+            link.updateLimit();
+            reportState();
+            if (interests != null) {
+                updateLinkQueue();
+            }
+        }
+    }
+
+    // ---- attach
+
+    /** A SluiceMQ peer needs the stream ID in the attach. Another product's size limit arrives only in its response. */
+    private void open() {
+        if (route.linkQueue() != null && !declared) {
+            updateLinkQueue();
+        } else if (purpose == Purpose.PULL && !queueExists()) {
+            createQueue(remote);
+        } else if (consumer == null && (link != null || !peer.isForeign())) {
+            subscribe();
+        } else if (link != null) {
+            start();
+            schedule();
+        } else if (!attachRequested) {
+            attachRequested = true;
+            peer.connection().attach(attachFrame(), this);
+        }
+    }
+
+    private void start() {
+        started = true;
+        link.start(attachFrame(), route.queue(), consumer);
+    }
+
+    private void updateLinkQueue() {
+        List<LinkInterest> latest = interests;
+        interests = null;
+        peer.operations().updateQueue(route.linkQueue(), latest, request(done -> declared = true));
+    }
+
+    private void subscribe() {
+        LinkProperties request = new LinkProperties(purpose == Purpose.PULL ? remote.getProperties() : null);
+        List<DemandSource> sources = DemandCodec.decode(request.list(LinkProperties.SOURCES), peer.node());
+        MessageFilter filter;
+        try {
+            filter = DemandCodec.filter(sources, peer::compileSelector);
+        } catch (IllegalArgumentException e) {
+            fail(new ErrorCondition(AmqpError.INVALID_FIELD, "invalid selector: " + e.getMessage()));
+            return;
+        }
+        hasDemand = !sources.isEmpty();
+        LinkConsumerSpec spec = new LinkConsumerSpec(
+                route.queue(), peer.entry().key(), peer.node(), sources, peer.entry().policy().maxHops(),
+                filter, maxMessageBytes(), numbered);
+        peer.operations().subscribe(spec, this, request(handle -> consumer = handle));
+    }
+
+    private long maxMessageBytes() {
+        if (!peer.isForeign()) {
+            return peer.maxMessageBytes();
+        }
+        long max = remote.getMaxMessageSize() == null ? 0 : remote.getMaxMessageSize().longValue();
+        return max <= 0 ? Long.MAX_VALUE : Math.max(max / 2, max - ENCODING_BYTES);
+    }
+
+    private Attach attachFrame() {
+        Attach attach = newAttach(Role.SENDER).setInitialDeliveryCount(0);
+        if (!peer.isForeign()) {
+            attach.setProperties(new LinkProperties()
+                    .put(LinkProperties.STREAM, numbered ? consumer.streamId() : null)
+                    .put(LinkProperties.CREATE, route.demand() == null ? null : route.demand().durable())
+                    .put(LinkProperties.RESOLVE_ONLY, purpose == Purpose.RESOLVE)
+                    .map());
+        }
+        return attach;
+    }
+
+    // ---- credit
+
+    @Override
+    public void onFlow(Flow flow) {
+        schedule();
+        if (peer.isForeign() || finished) {
+            return;
+        }
+        LinkProperties properties = new LinkProperties(flow.getProperties());
+        try {
+            mark = properties.number(LinkProperties.MARK, 0, Long.MAX_VALUE);
+            if (interestCodec != null && interestCodec.decode(properties) instanceof List<LinkInterest> complete) {
+                interests = complete;
+            }
+            String state = properties.text(LinkProperties.STATE);
+            remoteState = state == null ? null : LinkState.valueOf(state);
+        } catch (IllegalArgumentException e) {
+            fail(new ErrorCondition(AmqpError.INVALID_FIELD, "invalid flow frame: " + e.getMessage()));
+            return;
+        }
+        peerMayReject = properties.flag(LinkProperties.MAY_REJECT);
+        remoteReasons = remoteState == null ? List.of() : peer.attribute(properties.list(LinkProperties.REASONS));
+        if (properties.flag(LinkProperties.DEMAND) != hasDemand) {
+            hasDemand = !hasDemand;
+            consumer.demand(hasDemand);
+        }
+        String stop = properties.text(LinkProperties.STOP);
+        if (stop != null && stop.isEmpty()) {
+            stop();
+        } else if (stop != null) {
+            fail(new ErrorCondition(LinkError.DETACH_FORCED, stop));
+        }
+    }
+
+    @Override
+    public long dispatchLimit() {
+        return isStopping() || purpose == Purpose.RESOLVE ? 0 : settled + peer.entry().policy().prefetchSize();
+    }
+
+    @Override
+    public boolean sendsAllDispatched() {
+        return !peer.isForeign();
+    }
+
+    private void reportState() {
+        route.onEstablished();
+        if (purpose == Purpose.PULL && !hasDemand) {
+            route.setState(LinkState.NO_DEMAND, List.of());
+        } else if (remoteState != null) {
+            route.setState(remoteState, remoteReasons);
+        } else if (peer.isForeign() && credit() == 0 && unsettled() == 0) {
+            route.setState(LinkState.NO_ROOM, List.of("the peer grants no credit"));
+        } else {
+            route.setState(LinkState.FLOWING, flowingReasons);
+        }
+    }
+
+    @Override
+    long credit() {
+        return started && !isEnded() ? link.remainingCredit() : 0;
+    }
+
+    @Override
+    long unsettled() {
+        return dispatched - settled;
+    }
+
+    // ---- deliveries
+
+    @Override
+    public void deliver(Delivery delivery) {
+        dispatched++;
+        link.deliver(delivery);
+    }
+
+    @Override
+    public boolean presettles(Delivery delivery) {
+        if (peerMayReject) {
+            return false;
+        }
+        return switch (peer.entry().policy().dispatchType()) {
+            case ALWAYS_SYNC -> false;
+            case ALWAYS_ASYNC -> true;
+            case AUTO -> !delivery.message().durable() && peer.dialect().acceptsMixedSettlement();
+        };
+    }
+
+    /** A positive tag is a sequence number. */
+    @Override
+    public long tag(Delivery delivery) {
+        long number = ((LinkDelivery) delivery).number();
+        return number > 0 ? number : --tags;
+    }
+
+    @Override
+    public void encode(Delivery delivery, Amqp10MessageEncoder encoder) {
+        List<String> path = ((LinkDelivery) delivery).path();
+        long now = loop.currentTimeMillis();
+        if (peer.isForeign()) {
+            ForeignMessageCodec.encode(delivery, path, peer.dialect().acceptsOtherUserIds(), now, encoder);
+        } else {
+            StoredMessageCodec.encode(delivery, path, now, encoder);
+        }
+    }
+
+    @Override
+    public void onOutcome(Delivery delivery, DeliveryState outcome) {
+        ErrorCondition cause = outcome instanceof Rejected rejected ? rejected.getError() : null;
+        if (outcome instanceof Accepted || (route.linkQueue() != null && peer.dialect().isUnroutable(outcome))) {
+            route.onTransferred(error() == null);
+            settleLater(delivery, Outcome.ACCEPTED);
+        } else if (cause != null && MESSAGE_ERRORS.contains(cause.getCondition())) {
+            route.onMessageRefused(describe(cause));
+            ((LinkDelivery) delivery).setRefusal(describe(cause));
+            settleLater(delivery, Outcome.REJECTED);
+        } else {
+            if (cause != null) {
+                fail(cause);
+            } else if (peer.isForeign()) {
+                fail(new ErrorCondition(LinkError.DETACH_FORCED, "the peer refused a message without giving a reason"));
+            } else {
+                stop(); // an earlier refusal has stopped the stream
+            }
+            settleLater(delivery, outcome == null ? Outcome.REQUEUED : Outcome.RELEASED);
+        }
+    }
+
+    /** A numbered delivery is unsent only when the link ends, and then becomes in doubt with the others. */
+    @Override
+    public void onUnsent(Delivery delivery) {
+        if (((LinkDelivery) delivery).number() == 0) {
+            settleLater(delivery, Outcome.RELEASED);
+        }
+    }
+
+    private void settleLater(Delivery delivery, Outcome outcome) {
+        if (!finished) {
+            settlements.add(new Settlement(delivery, outcome));
+            schedule();
+        }
+    }
+
+    private void settle() {
+        if (!settlements.isEmpty()) {
+            List<Settlement> batch = settlements;
+            settlements = new ArrayList<>();
+            settled += batch.size();
+            batch.forEach(each -> each.delivery().settle(each.outcome()));
+        }
+    }
+
+    @Override
+    public void onMessageTooLarge(long bytes, boolean deadLettered) {
+        route.onMessageRefused("a message of " + bytes + " bytes exceeds the peer's size limit of " + maxMessageBytes()
+                + " bytes and " + (deadLettered ? "was dead-lettered" : "stays in the queue"));
+    }
+
+    @Override
+    public void onExcludedByPath() {
+        // A link on demand takes such messages as soon as no local consumer does.
+        if (purpose == Purpose.PUSH && flowingReasons.isEmpty()) {
+            flowingReasons = List.of("skips messages that came from the peer or have reached max-hops ("
+                    + peer.entry().policy().maxHops() + "); they stay in the queue");
+            schedule();
+        }
+    }
+
+    // ---- shutdown
+
+    private void finish() {
+        if (consumer != null && !finished) {
+            if (!isEnded() && !drained) {
+                drained = true;
+                consumer.drain(request(done -> {}));
+            } else if (isEnded() || unsettled() == 0) {
+                finished = true;
+                consumer.finish(request(result -> nothingInDoubt = result));
+            }
+        } else if (isEnded() || (link == null && !attachRequested)) {
+            if (numbered && consumer != null) {
+                route.setInDoubt(!nothingInDoubt);
+            }
+            release();
+        } else if (link != null) {
+            // Until the peer has sent its mark, a delayed attach and detach could erase that of a newer connection.
+            boolean forgetMark = error() == null && resolved && nothingInDoubt;
+            link.close(forgetMark ? new ErrorCondition(LinkProperties.FINISHED, null) : error());
+        }
+    }
+
+    @Override
+    public void onCancelled(String reason) {
+        finished = true;
+        stop(); // the queue was deleted, or a newer connection took over
+    }
+
+    @Override
+    public void onAccessRevoked(String reason) {
+        finished = true;
+        fail(new ErrorCondition(AmqpError.UNAUTHORIZED_ACCESS, reason));
+    }
+
+    @Override
+    public void disconnectSlowConsumer(DisconnectScope scope) {
+        throw new IllegalStateException("link consumers are exempt from the slow-consumer policy");
+    }
+
+    @Override
+    public long sentBytes() {
+        return link == null ? 0 : link.sentBytes();
+    }
+}

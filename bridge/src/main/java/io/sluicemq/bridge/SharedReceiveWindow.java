@@ -1,0 +1,33 @@
+package io.sluicemq.bridge;
+
+import java.util.concurrent.TimeUnit;
+
+/** Divides a connection's budget for bytes in flight among the links that have recently received a message. */
+final class SharedReceiveWindow {
+
+    private static final long CONNECTION_BYTES = 16 << 20;
+    private static final long LINK_BYTES = 4 << 20;
+    private static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    private long period;
+    private int activeLinks;
+    private int previouslyActiveLinks;
+
+    /** Counts a link once per period. The link passes the result to its next call. */
+    long onActive(long lastPeriod, long nowNanos) {
+        long now = nowNanos / PERIOD_NANOS;
+        if (now != period) {
+            previouslyActiveLinks = now == period + 1 ? activeLinks : 0;
+            activeLinks = 0;
+            period = now;
+        }
+        if (lastPeriod != now) {
+            activeLinks++;
+        }
+        return now;
+    }
+
+    long bytesPerLink() {
+        return Math.min(LINK_BYTES, CONNECTION_BYTES / Math.max(1, Math.max(activeLinks, previouslyActiveLinks)));
+    }
+}

@@ -1,0 +1,99 @@
+package io.sluicemq.bridge;
+
+import io.sluicemq.api.link.DemandSource;
+import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.link.QueueDemand;
+import io.sluicemq.base.LoopOwned;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import org.apache.qpid.protonj2.types.Symbol;
+
+/**
+ * One connection's routes for topics and replies. The sender attaches a link for each of its link queues, and the
+ * receiver answers with its interests. From another product, the receiver subscribes while it has subscribers.
+ */
+@LoopOwned
+final class TopicRoutes {
+
+    /** The capability of a link queue's termini. */
+    static final Symbol CAPABILITY = Symbol.valueOf("topic");
+
+    /** The target address of the link for replies. It has an empty word, so it is not a valid pattern. */
+    private static final String REPLIES = ".replies";
+
+    private final LinkedPeer peer;
+
+    /** The incoming topic and reply routes that the peer is allowed to use, by target address. */
+    private final Map<String, LinkQueueSpec> incoming = new HashMap<>();
+
+    TopicRoutes(LinkedPeer peer) {
+        this.peer = peer;
+    }
+
+    void start() {
+        LinkEntry entry = peer.entry();
+        LinkedTopics names = new LinkedTopics(entry);
+        if (!peer.isForeign()) {
+            LinkQueueSpec replies = names.replies(peer.node(), peer.newLinkName() + peer.session());
+            incoming.put(REPLIES, replies);
+            peer.route(replies, REPLIES, true).setDemand(demand(false));
+        }
+        for (LinkQueueSpec topics : names.topics(peer.node())) {
+            String address = peer.dialect().topicAddress(topics.pattern());
+            if (entry.transfers(true)) {
+                peer.route(topics, address, true).setDemand(demand(false));
+            }
+            if (entry.transfers(false) && peer.isForeign()) {
+                peer.operations().watchInterests(topics,
+                        interests -> peer.route(topics, address, false).setDemand(demand(!interests.isEmpty())));
+            } else if (entry.transfers(false)) {
+                incoming.put(address, topics);
+            }
+        }
+        if (!entry.configuredHere()) {
+            retireQueues(queue -> !names.uses(queue));
+        }
+    }
+
+    /** Stops collecting messages in those of the entry's topic queues whose names match. */
+    void retireQueues(Predicate<String> obsolete) {
+        String virtualHost = peer.session().virtualHost();
+        String link = peer.entry().key();
+        peer.environment().broker().retireLinkQueues(peer.loop(), (host, queue) -> host.equals(virtualHost)
+                && link.equals(LinkQueueSpec.linkOf(queue))
+                && obsolete.test(queue.name()));
+    }
+
+    private static QueueDemand demand(boolean subscribers) {
+        return new QueueDemand(false, subscribers ? List.of(DemandSource.LOCAL) : List.of(), 0, 0, 0, 0);
+    }
+
+    /** Returns what the peer's sending link carries, or null if it comes from an ordinary queue. */
+    LinkQueueSpec incoming(String source, String target) {
+        return source.startsWith(LinkQueueSpec.PREFIX) ? incoming.get(target) : null;
+    }
+
+    /** Returns the name under which operators see a route. An incoming one has no local queue. */
+    static String routeName(LinkQueueSpec spec, boolean outgoing) {
+        if (outgoing) {
+            return spec.queue();
+        }
+        return spec.isForReplies() ? "(replies)" : "(topic " + spec.pattern() + ")";
+    }
+
+    /** Returns why a route cannot work with the peer's product, or null. */
+    static String unsupported(QueueRoute route) {
+        if (route.linkQueue() == null || !route.peer().isForeign()) {
+            return null;
+        }
+        String pattern = route.linkQueue().pattern();
+        if (pattern.contains("*") || pattern.contains("#")) {
+            return "a wildcard in 'topics' needs a SluiceMQ peer; list each topic by name";
+        }
+        return !route.isOutgoing() && route.peer().dialect() == PeerDialect.RABBITMQ
+                ? "RabbitMQ has no topic subscriptions over AMQP 1.0; bind a queue there and list it in 'queues'"
+                : null;
+    }
+}
