@@ -29,8 +29,10 @@
     <module>transport</module>
     <module>management</module>
     <module>server</module>
-    <module>junit</module>
-    <module>cli</module>
+    <module>tools/junit</module>
+    <module>tools/cli</module>
+    <module>tools/bench</module>
+    <module>tools/importer</module>
     <module>dist</module>
     <module>test/testkit</module>
     <module>test</module>
@@ -351,6 +353,16 @@
       <dependency>
         <groupId>io.sluicemq</groupId>
         <artifactId>sluicemq-bridge</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.sluicemq</groupId>
+        <artifactId>sluicemq-bench</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.sluicemq</groupId>
+        <artifactId>sluicemq-importer</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

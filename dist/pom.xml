@@ -18,6 +18,14 @@
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-bench</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-importer</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-server</artifactId>
     </dependency>
     <dependency>

@@ -59,6 +59,7 @@
               <testIncludes>
                 <include>*/src/main/java/**/*.java</include>
                 <include>protocol/*/src/main/java/**/*.java</include>
+                <include>tools/*/src/main/java/**/*.java</include>
               </testIncludes>
               <outputDirectory>${project.build.directory}/analyzed-classes</outputDirectory>
               <createMissingPackageInfoClass>false</createMissingPackageInfoClass>

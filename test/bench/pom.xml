@@ -13,7 +13,7 @@
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-cli</artifactId>
+      <artifactId>sluicemq-bench</artifactId>
     </dependency>
     <!-- The measured broker's libraries provide these classes at run time. -->
     <dependency>

@@ -1,6 +1,6 @@
 package io.sluicemq.dist;
 
-import io.sluicemq.server.importer.ConfigImporter;
+import io.sluicemq.importer.ConfigImporter;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;

@@ -1,7 +1,6 @@
 package io.sluicemq.dist;
 
 import io.sluicemq.base.option.DeprecatedNames;
-import io.sluicemq.cli.BenchCommand;
 import io.sluicemq.cli.HelpRenderer;
 import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.cli.admin.AddressLimitCommand;
@@ -26,6 +25,7 @@ import io.sluicemq.cli.admin.StatusCommand;
 import io.sluicemq.cli.admin.TopCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.cli.admin.XaCommand;
+import io.sluicemq.bench.BenchCommand;
 import io.sluicemq.server.StandaloneServer;
 import java.io.PrintWriter;
 import java.util.ArrayList;

@@ -37,7 +37,8 @@ record ModuleTable(List<ModuleDefinition> modules) {
     private static ModuleDefinition parseRow(String row, List<String> above, List<String> below) {
         String directory = cell(row, 1);
         String packageName = cell(row, 2);
-        if (directory.isEmpty() || !packageName.equals("io.sluicemq." + directory.replace('/', '.'))) {
+        String expected = "io.sluicemq." + directory.replaceFirst("^tools/", "").replace('/', '.');
+        if (directory.isEmpty() || !packageName.equals(expected)) {
             throw new IllegalArgumentException("folder and package differ: " + row);
         }
         if (above.contains(directory)) {

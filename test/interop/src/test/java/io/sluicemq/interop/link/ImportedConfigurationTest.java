@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.link.LinkState;
 import io.sluicemq.interop.contract.CoreClient;
-import io.sluicemq.server.importer.ConfigImporter;
+import io.sluicemq.importer.ConfigImporter;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.MessageConsumer;

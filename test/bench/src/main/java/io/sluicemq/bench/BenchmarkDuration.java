@@ -1,4 +1,0 @@
-package io.sluicemq.bench;
-
-/** The durations of a run's warm-up, which allows JIT compilation, and of its measurement. */
-record BenchmarkDuration(int warmupSeconds, int seconds) {}

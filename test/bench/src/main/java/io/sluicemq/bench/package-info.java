@@ -1,2 +1,0 @@
-/** Benchmarks: comparison with other brokers, deep backlogs, sustained load and journal throughput. */
-package io.sluicemq.bench;

@@ -1,0 +1,65 @@
+package io.sluicemq.benchmark;
+
+import com.rabbitmq.client.ConnectionFactory;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeoutException;
+
+/** A broker, or a baseline without one, that a benchmark can start on loopback. */
+sealed interface BenchmarkTarget permits SluiceMqTarget, SluiceMqClusterTarget, RabbitMqTarget,
+        BrokerJTarget, ArtemisTarget, ActiveMqTarget, TcpRelayTarget, DiskTarget {
+
+    /** The heap limit for the other JVM-based brokers. */
+    String HEAP = "-Xmx2g";
+
+    int PROBE_MILLIS = 1_000;
+
+    /** The name on the command line and in the table. */
+    String name();
+
+    /** Returns the version, platform and relevant settings. Valid after {@link #prepare}. */
+    String details();
+
+    /** Returns why a scenario is unsupported; empty if it is supported. */
+    Optional<String> skipReason(BenchmarkScenario scenario);
+
+    /** Downloads or builds whatever is missing; fails if the peer is unavailable on this machine. */
+    void prepare(ProcessSandbox sandbox) throws BenchmarkTargetException, InterruptedException;
+
+    /**
+     * Starts the peer with no data. Closing the sandbox stops it. For a TLS scenario, the sandbox's directory contains
+     * {@code ca.pem}, {@code server.pem}, {@code server.key} and {@code server.p12}.
+     */
+    Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
+            throws BenchmarkTargetException, InterruptedException;
+
+    default BenchmarkMeasurement measure(ProcessSandbox sandbox, Instance running, BenchmarkScenario scenario,
+            BenchmarkDuration timing)
+            throws BenchmarkTargetException, InterruptedException {
+        return LoadGeneratorProcess.measure(sandbox, running, scenario, timing);
+    }
+
+    /** A started peer's loopback port and process IDs. */
+    record Instance(int port, List<Long> pids) {
+        public Instance {
+            pids = List.copyOf(pids);
+        }
+    }
+
+    /** Attempts an AMQP 0-9-1 login, because a broker may listen before its virtual host is ready. */
+    static boolean acceptsClients(int port) {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setHost("127.0.0.1");
+        factory.setPort(port);
+        factory.setConnectionTimeout(PROBE_MILLIS);
+        factory.setHandshakeTimeout(PROBE_MILLIS);
+        factory.setAutomaticRecoveryEnabled(false);
+        try {
+            factory.newConnection("sluicemq-compare").abort(PROBE_MILLIS);
+            return true;
+        } catch (IOException | TimeoutException notYet) {
+            return false;
+        }
+    }
+}

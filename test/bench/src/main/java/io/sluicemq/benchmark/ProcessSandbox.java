@@ -1,0 +1,220 @@
+package io.sluicemq.benchmark;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.file.FileVisitResult;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.SimpleFileVisitor;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+
+/**
+ * A temporary directory and its child processes. Closing it stops them in reverse order, deletes the directory and
+ * prevents further starts. Thread-safe, so a shutdown hook may close it.
+ */
+final class ProcessSandbox implements AutoCloseable {
+
+    private static final long STOP_TIMEOUT_SECONDS = 20;
+    private static final long POLL_MILLIS = 50;
+    private static final int LOG_LINES_TO_SHOW = 5;
+
+    private final Path directory;
+    private final Deque<Process> processes = new ArrayDeque<>();
+    private boolean closed;
+
+    ProcessSandbox() {
+        this(Path.of(System.getProperty("java.io.tmpdir")));
+    }
+
+    ProcessSandbox(Path parent) {
+        try {
+            directory = Files.createTempDirectory(parent.toAbsolutePath(), "sluicemq-compare-");
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    Path directory() {
+        return directory;
+    }
+
+    /** Writes a file in the directory and returns its path. */
+    Path write(String name, String content) throws BenchmarkTargetException {
+        try {
+            return Files.writeString(directory.resolve(name), content);
+        } catch (IOException e) {
+            throw new BenchmarkTargetException("cannot write to " + directory + ": " + e.getMessage(), e);
+        }
+    }
+
+    /** A port on loopback that was free a moment ago. */
+    static int freePort() {
+        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            return socket.getLocalPort();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    static boolean isListening(int port) {
+        try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
+            return socket.isConnected();
+        } catch (IOException refused) {
+            return false;
+        }
+    }
+
+    /** Starts a process whose standard output and error go to {@code NAME.log}. */
+    Process start(String name, Path workingDir, Map<String, String> environment, List<String> command)
+            throws BenchmarkTargetException {
+        Path log = log(name);
+        return start(name, workingDir, environment, command, log, log);
+    }
+
+    /** Starts a process whose standard error goes to {@code NAME.err}. */
+    Process startWithSeparateStderr(String name, List<String> command) throws BenchmarkTargetException {
+        return start(name, directory, Map.of(), command, log(name), directory.resolve(name + ".err"));
+    }
+
+    private synchronized Process start(
+            String name, Path workingDir, Map<String, String> environment, List<String> command, Path out, Path err)
+            throws BenchmarkTargetException {
+        if (closed) {
+            throw new BenchmarkTargetException("interrupted");
+        }
+        ProcessBuilder builder = new ProcessBuilder(command)
+                .directory(workingDir.toFile())
+                .redirectInput(ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()))
+                .redirectOutput(out.toFile());
+        if (err.equals(out)) {
+            builder.redirectErrorStream(true);
+        } else {
+            builder.redirectError(err.toFile());
+        }
+        builder.environment().putAll(environment);
+        try {
+            Process process = builder.start();
+            processes.push(process);
+            return process;
+        } catch (IOException e) {
+            throw new BenchmarkTargetException(name + " cannot be started: " + e.getMessage(), e);
+        }
+    }
+
+    Path log(String name) {
+        return directory.resolve(name + ".log");
+    }
+
+    /** Runs a command to completion. On failure or timeout, the exception includes its last output lines. */
+    void run(String name, Path workingDir, Map<String, String> environment, Duration timeout, List<String> command)
+            throws BenchmarkTargetException, InterruptedException {
+        Process process = start(name, workingDir, environment, command);
+        if (!process.waitFor(timeout.toSeconds(), TimeUnit.SECONDS)) {
+            stop(process);
+            throw new BenchmarkTargetException(name + " timed out after " + timeout.toSeconds() + " s" + tail(name));
+        }
+        if (process.exitValue() != 0) {
+            throw new BenchmarkTargetException(name + " exited with code " + process.exitValue() + tail(name));
+        }
+    }
+
+    void awaitReady(String name, Process process, Duration timeout, BooleanSupplier ready)
+            throws BenchmarkTargetException, InterruptedException {
+        awaitReady(name, process, timeout, POLL_MILLIS, ready);
+    }
+
+    void awaitReady(String name, Process process, Duration timeout, long pollMillis, BooleanSupplier ready)
+            throws BenchmarkTargetException, InterruptedException {
+        long end = System.nanoTime() + timeout.toNanos();
+        while (!ready.getAsBoolean()) {
+            if (!process.isAlive()) {
+                throw new BenchmarkTargetException(
+                        name + " exited during startup with code " + process.exitValue() + tail(name));
+            }
+            if (System.nanoTime() > end) {
+                throw new BenchmarkTargetException(
+                        name + " was not ready within " + timeout.toSeconds() + " s" + tail(name));
+            }
+            TimeUnit.MILLISECONDS.sleep(pollMillis);
+        }
+    }
+
+    private String tail(String name) {
+        try {
+            List<String> lines = Files.readString(log(name))
+                    .lines()
+                    .filter(line -> !line.isBlank())
+                    .toList();
+            List<String> last = lines.subList(Math.max(0, lines.size() - LOG_LINES_TO_SHOW), lines.size());
+            return last.isEmpty() ? "" : ":\n    " + String.join("\n    ", last);
+        } catch (IOException e) {
+            return " (its log cannot be read: " + e.getMessage() + ")";
+        }
+    }
+
+    /** Returns the IDs of a process and its descendants. */
+    static List<Long> processTree(Process process) {
+        List<Long> pids = new ArrayList<>();
+        pids.add(process.pid());
+        process.descendants().map(ProcessHandle::pid).forEach(pids::add);
+        return pids;
+    }
+
+    /** Requests termination, then kills the process tree after 20 seconds. */
+    private static void stop(Process process) {
+        List<ProcessHandle> processTree = new ArrayList<>(process.descendants().toList());
+        process.destroy();
+        try {
+            if (process.waitFor(STOP_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+                processTree.forEach(ProcessHandle::destroy);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        process.destroyForcibly();
+        processTree.forEach(ProcessHandle::destroyForcibly);
+    }
+
+    @Override
+    public synchronized void close() {
+        if (closed) {
+            return;
+        }
+        closed = true;
+        while (!processes.isEmpty()) {
+            stop(processes.pop());
+        }
+        try {
+            delete(directory);
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot delete " + directory, e);
+        }
+    }
+
+    private static void delete(Path root) throws IOException {
+        Files.walkFileTree(root, new SimpleFileVisitor<>() {
+            @Override
+            public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
+                Files.deleteIfExists(file);
+                return FileVisitResult.CONTINUE;
+            }
+
+            @Override
+            public FileVisitResult postVisitDirectory(Path workingDir, IOException error) throws IOException {
+                Files.deleteIfExists(workingDir);
+                return FileVisitResult.CONTINUE;
+            }
+        });
+    }
+}

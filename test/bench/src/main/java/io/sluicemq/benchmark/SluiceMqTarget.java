@@ -1,0 +1,115 @@
+package io.sluicemq.benchmark;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** SluiceMQ from this checkout, optionally with unreachable address limits to measure the cost of accounting. */
+final class SluiceMqTarget implements BenchmarkTarget {
+
+    private static final Duration BUILD_TIMEOUT = Duration.ofMinutes(15);
+    static final Duration START_TIMEOUT = Duration.ofMinutes(1);
+
+    /** Generous, so that a slow recovery is measured instead of timing out. */
+    static final Duration RECOVERY_TIMEOUT = Duration.ofMinutes(10);
+
+    private static final String LIMITS = """
+            address-settings: [{match: "#", max-size-bytes: 1000GiB, max-size-messages: 1000000000, address-full-policy: block}]
+            """;
+
+    private final Path checkout;
+    private final boolean limited;
+    private String version = "";
+
+    SluiceMqTarget(Path checkout) {
+        this(checkout, false);
+    }
+
+    SluiceMqTarget(Path checkout, boolean limited) {
+        this.checkout = checkout;
+        this.limited = limited;
+    }
+
+    @Override
+    public String name() {
+        return limited ? "sluicemq-limits" : "sluicemq";
+    }
+
+    @Override
+    public String details() {
+        String jvmOptions = Stream.of("JAVA_OPTS", "SLUICEMQ_JAVA_OPTS")
+                .map(name -> System.getenv().getOrDefault(name, ""))
+                .collect(Collectors.joining(" "))
+                .strip();
+        return version + ", " + (jvmOptions.isEmpty() ? "default settings" : jvmOptions)
+                + (limited ? ", address limits" : "");
+    }
+
+    String version() {
+        return version;
+    }
+
+    @Override
+    public Optional<String> skipReason(BenchmarkScenario scenario) {
+        return Optional.empty();
+    }
+
+    Path launcher() {
+        return checkout.resolve("bin/sluicemq");
+    }
+
+    @Override
+    public void prepare(ProcessSandbox sandbox) throws BenchmarkTargetException, InterruptedException {
+        if (!Files.isExecutable(launcher())) {
+            throw new BenchmarkTargetException("bin/sluicemq not found in this checkout");
+        }
+        sandbox.run(
+                "sluicemq version", checkout, Map.of(), BUILD_TIMEOUT, List.of(launcher().toString(), "--version"));
+        try {
+            List<String> lines = Files.readAllLines(sandbox.log("sluicemq version"));
+            version = lines.isEmpty() ? "" : lines.getLast().strip();
+        } catch (IOException e) {
+            throw new BenchmarkTargetException("cannot read the output of bin/sluicemq --version: " + e.getMessage(),
+                    e);
+        }
+    }
+
+    @Override
+    public Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
+            throws BenchmarkTargetException, InterruptedException {
+        int port = ProcessSandbox.freePort();
+        int clientPort = scenario.isTls() ? ProcessSandbox.freePort() : port;
+        String tls = ", tls: {port: " + clientPort + ", tls: {certificate: server.pem, key: server.key}}";
+        Path config = sandbox.write("sluicemq.yaml", """
+                listeners: {amqp: {port: %d}%s}
+                http: {port: 0}
+                %s""".formatted(port, scenario.isTls() ? tls : "", limited ? LIMITS : ""));
+        Process process = sandbox.start(name(), sandbox.directory(), Map.of(),
+                List.of(launcher().toString(), "serve", "--config", config.toString(), "--data", "data"));
+        sandbox.awaitReady(name(), process, START_TIMEOUT,
+                () -> BenchmarkTarget.acceptsClients(port) && ProcessSandbox.isListening(clientPort));
+        return new Instance(clientPort, ProcessSandbox.processTree(process));
+    }
+
+    /**
+     * Starts a broker without waiting. The launcher execs the JVM, so the returned process is the broker.
+     *
+     * @param heap a JVM option such as {@code -Xmx1g}
+     * @param options additional arguments for {@code sluicemq serve}
+     */
+    Process launch(ProcessSandbox sandbox, int port, Path data, String heap, List<String> options)
+            throws BenchmarkTargetException {
+        List<String> command = new ArrayList<>(List.of(
+                launcher().toString(), "serve", "--port", Integer.toString(port), "--set",
+                "http.enabled=false", "--data", data.toString()));
+        command.addAll(options);
+        return sandbox.start(name(), sandbox.directory(), Map.of("SLUICEMQ_JAVA_OPTS", heap), command);
+    }
+}

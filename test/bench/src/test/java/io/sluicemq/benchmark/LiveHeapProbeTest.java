@@ -1,0 +1,20 @@
+package io.sluicemq.benchmark;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+class LiveHeapProbeTest {
+
+    @Test
+    @Timeout(90)
+    void shouldMeasureHeapOfAnotherJvm() throws Exception {
+        try (ProcessSandbox sandbox = new ProcessSandbox()) {
+            BenchmarkTarget.Instance relay = new TcpRelayTarget().start(sandbox, BenchmarkScenario.TRANSIENT_1X1);
+
+            assertThat(LiveHeapProbe.bytes(relay.pids().getFirst(), sandbox.directory()).orElseThrow())
+                    .isBetween(100_000L, 100_000_000L);
+        }
+    }
+}

@@ -1,0 +1,173 @@
+package io.sluicemq.bench;
+
+import com.rabbitmq.client.AMQP.BasicProperties;
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.ConfirmListener;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.DefaultConsumer;
+import com.rabbitmq.client.Envelope;
+import com.rabbitmq.client.ShutdownSignalException;
+import java.io.IOException;
+
+/** Generates load with the RabbitMQ Java client. Callbacks run on library threads, serialized per channel. */
+public final class Amqp091LoadClient implements LoadGeneratorClient {
+
+    private static final BasicProperties TRANSIENT =
+            new BasicProperties.Builder().deliveryMode(1).build();
+    private static final BasicProperties PERSISTENT =
+            new BasicProperties.Builder().deliveryMode(2).build();
+
+    private final BenchmarkConfig plan;
+    private final FirstFailureRecorder failure;
+    private final BenchmarkConnectionFactory connector;
+    private final BenchmarkTopology topology;
+    private Connection control;
+    private Connection forProducers;
+    private Connection forConsumers;
+    private volatile boolean stopping;
+
+    public Amqp091LoadClient(BenchmarkConfig plan, FirstFailureRecorder failure) throws BenchmarkException {
+        this.plan = plan;
+        this.failure = failure;
+        this.connector = new BenchmarkConnectionFactory(plan, failure);
+        this.topology = new BenchmarkTopology(plan);
+    }
+
+    @Override
+    public void declare() throws BenchmarkException {
+        control = connector.connect("control");
+        topology.declare(control);
+    }
+
+    @Override
+    public void delete() throws BenchmarkException {
+        if (control != null) {
+            topology.delete(control);
+        }
+    }
+
+    @Override
+    public Sender sender(int producer, ConfirmWindow confirms, Runnable returned) throws BenchmarkException {
+        if (forProducers == null || !plan.sharedConnections()) {
+            forProducers = connector.connect(plan.sharedConnections() ? "producers" : "producer " + producer);
+        }
+        String exchange = topology.exchange();
+        int[] targets = plan.targetsOf(producer);
+        String[] routingKeys = new String[targets.length];
+        for (int i = 0; i < targets.length; i++) {
+            routingKeys[i] = topology.routingKey(targets[i]);
+        }
+        BasicProperties properties = plan.persistent() ? PERSISTENT : TRANSIENT;
+        boolean mandatory = plan.mandatory();
+        try {
+            Channel channel = channel(forProducers, "producer " + producer);
+            if (confirms != null) {
+                channel.confirmSelect();
+                channel.addConfirmListener(new ConfirmListener() {
+                    @Override
+                    public void handleAck(long tag, boolean multiple) {
+                        confirms.ack(tag, multiple, System.nanoTime());
+                    }
+
+                    @Override
+                    public void handleNack(long tag, boolean multiple) {
+                        confirms.nack(tag, multiple, System.nanoTime());
+                    }
+                });
+            }
+            if (mandatory) {
+                channel.addReturnListener(message -> returned.run());
+            }
+            return (target, body) -> channel.basicPublish(exchange, routingKeys[target], mandatory, properties, body);
+        } catch (IOException | ShutdownSignalException e) {
+            throw new BenchmarkException("cannot set up producer " + producer + ": " + FirstFailureRecorder.reason(e),
+                    e);
+        }
+    }
+
+    @Override
+    public void receive(int consumer, Receiver subscriber) throws BenchmarkException {
+        if (forConsumers == null || !plan.sharedConnections()) {
+            forConsumers = connector.connect(plan.sharedConnections() ? "consumers" : "consumer " + consumer);
+        }
+        try {
+            Channel channel = channel(forConsumers, "consumer " + consumer);
+            if (plan.prefetch() > 0) {
+                channel.basicQos(plan.prefetch());
+            }
+            int[] queues = plan.queuesOf(consumer, plan.consumers());
+            for (int i = 0; i < queues.length; i++) {
+                channel.basicConsume(
+                        topology.queue(queues[i]), plan.ackEvery() == 0,
+                        new DeliveryHandler(channel, consumer, i, subscriber));
+            }
+        } catch (IOException | ShutdownSignalException e) {
+            throw new BenchmarkException("cannot set up consumer " + consumer + ": " + FirstFailureRecorder.reason(e),
+                    e);
+        }
+    }
+
+    private Channel channel(Connection connection, String owner) throws IOException, BenchmarkException {
+        Channel channel = connection.createChannel();
+        if (channel == null) {
+            throw new BenchmarkException("channel limit reached on the connection of " + owner);
+        }
+        channel.addShutdownListener(signal -> {
+            if (!stopping && !signal.isHardError() && !signal.isInitiatedByApplication()) {
+                failure.report("the broker closed the channel of " + owner + ": " + FirstFailureRecorder.reason(signal),
+                        signal);
+            }
+        });
+        return channel;
+    }
+
+    @Override
+    public void beginShutdown() {
+        stopping = true;
+        connector.beginShutdown();
+    }
+
+    @Override
+    public long blockedEvents() {
+        return connector.blockedEvents();
+    }
+
+    @Override
+    public int blockedNow() {
+        return connector.blockedNow();
+    }
+
+    @Override
+    public void close() {
+        stopping = true;
+        connector.close();
+    }
+
+    private final class DeliveryHandler extends DefaultConsumer {
+        private final int consumer;
+        private final int queue;
+        private final Receiver subscriber;
+
+        DeliveryHandler(Channel channel, int consumer, int queue, Receiver subscriber) {
+            super(channel);
+            this.consumer = consumer;
+            this.queue = queue;
+            this.subscriber = subscriber;
+        }
+
+        @Override
+        public void handleDelivery(String tag, Envelope envelope, BasicProperties properties, byte[] body)
+                throws IOException {
+            if (subscriber.onDelivery(queue, body)) {
+                getChannel().basicAck(envelope.getDeliveryTag(), true);
+            }
+        }
+
+        @Override
+        public void handleCancel(String tag) {
+            if (!stopping) {
+                failure.report("the broker cancelled consumer " + consumer + ": queue deleted", null);
+            }
+        }
+    }
+}

@@ -1,0 +1,49 @@
+package io.sluicemq.bench;
+
+import com.rabbitmq.client.AMQP;
+import com.rabbitmq.client.ShutdownSignalException;
+import java.util.concurrent.atomic.AtomicReference;
+
+/** Records the first failure on any benchmark thread. Later failures are usually consequences and are ignored. */
+public final class FirstFailureRecorder {
+
+    private final AtomicReference<BenchmarkException> first = new AtomicReference<>();
+    private final Runnable onFailure;
+
+    /** @param onFailure called on the reporting thread for every failure */
+    FirstFailureRecorder(Runnable onFailure) {
+        this.onFailure = onFailure;
+    }
+
+    public void report(String message, Throwable cause) {
+        first.compareAndSet(null, new BenchmarkException(message, cause));
+        onFailure.run();
+    }
+
+    void throwIfFailed() throws BenchmarkException {
+        BenchmarkException failure = first.get();
+        if (failure != null) {
+            throw failure;
+        }
+    }
+
+    /** Summarizes a client exception in one line, preferring the broker's reply text. */
+    public static String reason(Throwable error) {
+        for (Throwable each = error; each != null; each = each.getCause()) {
+            if (each instanceof ShutdownSignalException signal) {
+                if (signal.getReason() instanceof AMQP.Channel.Close close) {
+                    return close.getReplyCode() + " " + close.getReplyText();
+                }
+                if (signal.getReason() instanceof AMQP.Connection.Close close) {
+                    return close.getReplyCode() + " " + close.getReplyText();
+                }
+            }
+        }
+        Throwable root = error;
+        while (root.getCause() != null) {
+            root = root.getCause();
+        }
+        String message = root.getMessage();
+        return message == null ? root.getClass().getSimpleName() : message.lines().findFirst().orElse("");
+    }
+}

@@ -1,0 +1,2 @@
+/** The load generator behind {@code sluicemq bench}. Works with any AMQP 0-9-1 or 1.0 broker. */
+package io.sluicemq.bench;

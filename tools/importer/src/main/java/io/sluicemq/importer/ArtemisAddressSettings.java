@@ -1,0 +1,140 @@
+package io.sluicemq.importer;
+
+import static io.sluicemq.importer.ImportedConfig.withoutPrefix;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+
+/** Translates the {@code address-setting} elements of Artemis and HornetQ, which inherit by key as in SluiceMQ. */
+final class ArtemisAddressSettings {
+
+    private record Setting(String pattern, SourceNode node) {}
+
+    private static final String ATTEMPTS = "max-delivery-attempts";
+    private static final String DEAD_LETTERS = "dead-letter-address";
+    private static final String EXPIRED = "expiry-address";
+    private static final String THRESHOLD = "slow-consumer-threshold";
+    private static final int DEFAULT_ATTEMPTS = 10;
+
+    private static final Map<String, Long> SECONDS_PER_UNIT = Map.of("MESSAGES_PER_SECOND", 1L,
+            "MESSAGES_PER_MINUTE", 60L, "MESSAGES_PER_HOUR", 3600L, "MESSAGES_PER_DAY", 86_400L);
+
+    private final List<SettingMapping> table = List.of(
+            SettingMapping.same("max-size-bytes", SettingMapping::sizeOrNone),
+            SettingMapping.same("max-size-messages", SettingMapping::countOrNone),
+            SettingMapping.same("address-full-policy",
+                    node -> node.oneOf("PAGE", "BLOCK", "FAIL", "DROP").toLowerCase(Locale.ROOT)),
+            SettingMapping.same("page-limit-bytes", SettingMapping::sizeOrNone)
+                    .but("producers are blocked at the limit, whatever the page-full-policy"),
+            SettingMapping.same(DEAD_LETTERS, this::queueOf),
+            SettingMapping.same(EXPIRED, this::queueOf),
+            SettingMapping.same(ATTEMPTS, SettingMapping::countOrNone),
+            SettingMapping.same("redelivery-delay", SettingMapping::millis),
+            SettingMapping.same("redelivery-delay-multiplier", SourceNode::decimal),
+            SettingMapping.same("max-redelivery-delay", SettingMapping::millis));
+
+    private final ImportedConfig config;
+    private final Map<String, List<String>> queuesByAddress;
+    private final List<Setting> settings = new ArrayList<>();
+
+    ArtemisAddressSettings(ImportedConfig config, Map<String, List<String>> queuesByAddress) {
+        this.config = config;
+        this.queuesByAddress = queuesByAddress;
+    }
+
+    void add(SourceNode node, List<String> patterns) {
+        patterns.forEach(pattern -> settings.add(new Setting(pattern, node)));
+    }
+
+    /** Returns a key of the most specific setting that covers a pattern. */
+    Optional<SourceNode> effective(String pattern, String key) {
+        return settings.stream().filter(each -> each.node.has(key) && ImportedConfig.covers(each.pattern, pattern))
+                .min(Comparator.comparing(Setting::pattern, ImportedConfig::bySpecificity))
+                .flatMap(each -> each.node.find(key));
+    }
+
+    void translate() {
+        for (Setting setting : settings) {
+            setting.node.translate(node -> translate(node, setting.pattern));
+            String names = withoutPrefix(setting.pattern);
+            queuesByAddress.forEach((address, queues) -> queues.stream()
+                    .filter(queue -> ImportedConfig.covers(names, queue) && !ImportedConfig.covers(names, address))
+                    .forEach(queue -> setting.node.approximated(
+                            "also applies to the queue " + queue + ", because names of queues are matched too")));
+        }
+    }
+
+    private void translate(SourceNode node, String pattern) {
+        OutputNode entry = config.addressSettings(pattern);
+        SettingMapping.apply(table, node, entry);
+        node.find(DEAD_LETTERS).filter(target -> entry.has(DEAD_LETTERS)
+                && !entry.at(DEAD_LETTERS).content().equals(SettingMapping.NONE)).ifPresent(target -> {
+                    if (settings.stream().noneMatch(other -> other.node.has(ATTEMPTS)
+                            && ImportedConfig.bySpecificity(other.pattern, pattern) >= 0
+                            && ImportedConfig.overlap(other.pattern, pattern))) {
+                        entry.option(ATTEMPTS, DEFAULT_ATTEMPTS, target);
+                    }
+                    if (effective(pattern, EXPIRED).isEmpty()) {
+                        target.approximated("without an expiry-address, expired messages also go to this queue");
+                    }
+                });
+        for (String key : List.of("auto-create-queues", "auto-create-jms-queues")) {
+            node.each(key, enabled -> {
+                if (withoutPrefix(pattern).equals("#")) {
+                    config.root.option("amqp10.auto-create-queues", enabled.flag(), enabled);
+                } else if (enabled.flag() != effective("#", key).map(SourceNode::flag).orElse(true)) {
+                    throw enabled.unsupported("only the value for '#' applies; use the permission 'configure'");
+                }
+            });
+        }
+        node.peek().stream().filter(child -> child.name().startsWith("slow-consumer-")).findFirst()
+                .ifPresent(first -> first.translate(source -> slowConsumer(source, pattern, entry)));
+    }
+
+    /** Returns the queue behind an address. Never fails: without a target, dead letters would be discarded. */
+    private Object queueOf(SourceNode address) {
+        String name;
+        try {
+            name = withoutPrefix(address.text());
+        } catch (RejectedSettingException e) {
+            address.approximated(e.getMessage() + ". The queue DLQ is used instead");
+            return "DLQ";
+        }
+        List<String> queues = queuesByAddress.getOrDefault(name, List.of(name));
+        String queue = queues.getFirst().replaceFirst("^(amq\\.|none$)", "_$1");
+        if (queues.size() > 1 || !queue.equals(name)) {
+            address.approximated("the target is the queue " + queue + ", not the address");
+        }
+        return name.isEmpty() ? SettingMapping.NONE : queue;
+    }
+
+    private void slowConsumer(SourceNode source, String pattern, OutputNode entry) {
+        long threshold = effective(pattern, THRESHOLD).map(SourceNode::number).orElse(-1L);
+        long seconds = effective(pattern, THRESHOLD + "-measurement-unit")
+                .map(unit -> SECONDS_PER_UNIT.get(unit.oneOf(SECONDS_PER_UNIT.keySet().stream().sorted()
+                        .toArray(String[]::new))))
+                .orElse(1L);
+        boolean kill = effective(pattern, "slow-consumer-policy")
+                .filter(policy -> policy.oneOf("KILL", "NOTIFY").equals("KILL")).isPresent();
+        Optional<Long> period = effective(pattern, "slow-consumer-check-period").map(SourceNode::number);
+        if (threshold <= 0 && settings.stream().noneMatch(other -> !other.pattern.equals(pattern)
+                && ImportedConfig.overlap(other.pattern, pattern)
+                && other.node.find(THRESHOLD).filter(each -> each.number() > 0).isPresent()
+                && ImportedConfig.bySpecificity(other.pattern, pattern) > 0)) {
+            return;
+        }
+        long rate = threshold / seconds;
+        if (rate < 1) {
+            source.approximated("the lowest rate is 1 per second, so slower consumers are logged but not disconnected");
+        } else if (threshold % seconds != 0) {
+            source.approximated("the rate is rounded down to " + rate + " per second");
+        }
+        entry.add("slow-consumer", new OutputNode(source).put("rate", Math.max(rate, 1))
+                .put("check-period", period.map(each -> each + "s").orElse(null))
+                .put("policy", Map.of("name", kill && rate >= 1 ? "delete" : "notify")));
+    }
+}

@@ -1,0 +1,285 @@
+package io.sluicemq.importer;
+
+import static io.sluicemq.importer.ImportedConfig.withoutPrefix;
+
+import io.sluicemq.importer.ImportNote.Kind;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Translates Artemis's broker.xml and the files of HornetQ, from which its format descends. */
+final class ArtemisTranslator {
+
+    /** Elements that only group settings. */
+    private static final List<String> CONTAINERS =
+            List.of("configuration", "core", "jms", "subsystem", "hornetq-server", "jms-destinations");
+
+    private static final List<SettingMapping> BROKER = List.of(
+            SettingMapping.of("global-max-size", "limits.message-memory", SettingMapping::size)
+                    .but("at this limit messages are paged out or producers blocked, whatever the address-full-policy"),
+            SettingMapping.of("global-max-size-percent-of-jvm-max-memory", "limits.message-memory",
+                    node -> node.number() + "%"),
+            SettingMapping.of("min-disk-free", "storage.disk-free-limit", SettingMapping::size),
+            SettingMapping.of("journal-datasync", "storage.sync", node -> node.flag() ? null : "os"),
+            SettingMapping.of("transaction-timeout", "limits.transaction-timeout", SettingMapping::millis)
+                    .but("limits the idle time of every transaction, not the duration of XA transactions"));
+
+    private static final List<SettingMapping> ACCEPTOR = List.of(
+            SettingMapping.of("connectionsAllowed", "limits.max-connections", SettingMapping::count)
+                    .but("the limit applies to each listener"));
+
+    private static final List<SettingMapping> QUEUE_ARGUMENTS = List.of(
+            SettingMapping.of("last-value-key", "x-last-value-key", SourceNode::text),
+            SettingMapping.of("last-value", "x-last-value-key",
+                    node -> node.flag() && !node.parent().has("last-value-key") ? "_AMQ_LVQ_NAME" : null),
+            SettingMapping.of("exclusive", "x-single-active-consumer", node -> node.flag() ? true : null),
+            SettingMapping.of("ring-size", "x-max-length", SettingMapping::count),
+            SettingMapping.of("max-consumers", "x-single-active-consumer", node -> {
+                if (node.number() != 1 && node.number() != -1) {
+                    throw node.unsupported("the number of consumers is not limited");
+                }
+                return node.number() == 1 ? true : null;
+            }).but("further consumers stand by instead of being refused"));
+
+    private static final Pattern CORE_IDENTIFIER =
+            Pattern.compile("\\b(AMQ|HQ)(Priority|Expiration|Durable|Timestamp|Size|UserID)\\b");
+
+    private final ImportedConfig config;
+    private final List<SourceNode> scopes = new ArrayList<>();
+    /** The names of the queues of each address. */
+    private final Map<String, List<String>> queuesByAddress = new LinkedHashMap<>();
+
+    private String delimiter = ".";
+    private String anyWords = "#";
+    private String singleWord = "*";
+
+    ArtemisTranslator(ImportedConfig config, List<SourceNode> files) {
+        this.config = config;
+        files.forEach(this::addScope);
+    }
+
+    private void addScope(SourceNode scope) {
+        scopes.add(scope);
+        CONTAINERS.forEach(name -> scope.all(name).forEach(this::addScope));
+    }
+
+    /** Translates the elements at {@code list/item}, and those that an excerpt has without their list. */
+    void each(String list, String item, Consumer<SourceNode> translator) {
+        for (SourceNode scope : scopes) {
+            scope.each(list + "/" + item, translator);
+            scope.each(item, translator);
+        }
+    }
+
+    void translate() {
+        for (SourceNode scope : scopes) {
+            SettingMapping.apply(BROKER, scope, config.root);
+            scope.each("wildcard-addresses", syntax -> {
+                delimiter = syntax.text("delimiter", delimiter);
+                anyWords = syntax.text("any-words", anyWords);
+                singleWord = syntax.text("single-word", singleWord);
+                syntax.approximated("patterns in this file are translated, but clients must use '.', '*' and '#'");
+            });
+            scope.each("security-enabled", enabled -> {
+                if (!enabled.flag()) {
+                    config.access.allowAll();
+                    config.expectUsers(enabled);
+                    enabled.note(Kind.UNSUPPORTED, "clients must log in, and permissions apply");
+                }
+            });
+            Stream.of("user", "defaultuser").forEach(name -> scope.each(name, this::user));
+            Stream.of("queues/queue", "queue", "jms-queue").forEach(path -> scope.each(path, this::standaloneQueue));
+            Stream.of("topic", "jms-topic").forEach(path -> scope.each(path,
+                    topic -> config.address(withoutPrefix(topic.get("name").resourceName()))));
+        }
+        each("acceptors", "acceptor", this::acceptor);
+        each("addresses", "address", this::address);
+        each("security-settings", "security-setting", this::securitySetting);
+        ArtemisAddressSettings settings = new ArtemisAddressSettings(config, queuesByAddress);
+        each("address-settings", "address-setting", setting -> {
+            if (!isManagement(setting)) {
+                settings.add(setting, patterns(setting.get("match")));
+            }
+        });
+        settings.translate();
+        new ArtemisLinkTranslator(config, this, settings).translate();
+    }
+
+    /** Skips a setting for the management address, which the default broker.xml has. */
+    private static boolean isManagement(SourceNode setting) {
+        boolean management = setting.get("match").text().matches("(activemq|(jms\\.queue\\.)?hornetq)\\.management.*");
+        if (management) {
+            setting.skip(Kind.NOT_NEEDED, "SluiceMQ has no management address");
+        }
+        return management;
+    }
+
+    /** Translates a match. HornetQ's {@code jms.#} becomes one pattern for queues and one for topics. */
+    List<String> patterns(SourceNode match) {
+        String text = match.text();
+        List<String> words = List.of(text.split(Pattern.quote(delimiter), -1));
+        if (!delimiter.equals(".") && words.size() > 1) {
+            if (words.contains(anyWords) || words.contains(singleWord)) {
+                throw match.unsupported("wildcards match only words that are separated by dots");
+            }
+            return List.of(ImportedConfig.pattern(match, text));
+        }
+        String pattern = ImportedConfig.pattern(match, words.stream()
+                .map(word -> word.equals(anyWords) ? "#" : word.equals(singleWord) ? "*" : word)
+                .collect(Collectors.joining(".")));
+        return pattern.equals("jms.#")
+                ? List.of(ImportedConfig.QUEUES + "#", ImportedConfig.TOPICS + "#")
+                : List.of(pattern);
+    }
+
+    /** Reads the URI of an acceptor or connector, or HornetQ's equivalent. Parameters become children of the node. */
+    static SourceUri transport(SourceNode node) {
+        if (!node.text().isEmpty()) {
+            SourceUri uri = SourceUri.parse(node, node.text());
+            return new SourceUri(uri.scheme(), null, null, node.text("host", uri.host()),
+                    node.find("port").map(SourceNode::port).orElse(uri.portOr(61616)), null);
+        }
+        node.each("param", param -> {
+            String key = param.get("key").text().replaceFirst("^hornetq\\.remoting\\.netty\\.", "");
+            String value = param.get("value").text();
+            if (!node.has(key)) {
+                node.add(key, param.location(), value);
+            }
+        });
+        String factory = node.get("factory-class").text();
+        return new SourceUri(factory.contains("InVM") ? "vm" : "tcp", null, null, node.text("host", "localhost"),
+                node.find("port").map(SourceNode::port).orElse(factory.contains("hornetq") ? 5445 : 61616),
+                null);
+    }
+
+    /** Reads a parameter by its Artemis and its HornetQ name. One whose value is unknown counts as set. */
+    static boolean isSet(SourceNode transport, String artemisName, String hornetQName) {
+        return transport.find(artemisName, hornetQName).map(SourceNode::flag)
+                .orElseGet(() -> transport.all("param").stream()
+                        .anyMatch(param -> param.get("key").text().endsWith(hornetQName)));
+    }
+
+    private void acceptor(SourceNode acceptor) {
+        SourceUri uri = transport(acceptor);
+        if (!uri.scheme().equals("tcp")) {
+            throw acceptor.unsupported("only TCP is supported; an embedded SluiceMQ broker also uses a port");
+        }
+        acceptor.find("protocols", "protocol").ifPresent(protocols -> {
+            List<String> names = protocols.words().stream().map(name -> name.toUpperCase(Locale.ROOT)).toList();
+            if (names.stream().noneMatch(List.of("CORE", "HORNETQ", "AMQP", "OPENWIRE")::contains)) {
+                throw acceptor.unsupported("STOMP and MQTT are not supported");
+            }
+            protocols.approximated("every listener accepts AMQP, Core, HornetQ and OpenWire, but not STOMP or MQTT");
+        });
+        String clientAuth = isSet(acceptor, "sslEnabled", "ssl-enabled")
+                ? ImportedConfig.clientAuth(isSet(acceptor, "needClientAuth", "need-client-auth"),
+                        isSet(acceptor, "wantClientAuth", "want-client-auth"))
+                : null;
+        config.listener(acceptor, acceptor.text("name", "port-" + uri.port()), uri.host(), uri.port(), clientAuth);
+        SettingMapping.apply(ACCEPTOR, acceptor, config.root);
+    }
+
+    private void address(SourceNode address) {
+        String name = withoutPrefix(address.get("name").resourceName());
+        boolean onlyQueue = address.all("anycast/queue").size() == 1;
+        address.each("anycast/queue", queue -> queue(queue, name, "anycast", onlyQueue));
+        address.each("multicast/queue", queue -> queue(queue, name, "multicast", false));
+        if (address.has("anycast") && address.all("anycast/queue").isEmpty()) {
+            config.queue(new OutputNode(address).put("name", name));
+            address.approximated("an anycast address without queues becomes a queue");
+        } else if (!address.has("anycast")) {
+            config.address(name);
+        }
+    }
+
+    /** A JMS queue, or a core queue that names its address. */
+    private void standaloneQueue(SourceNode queue) {
+        String name = withoutPrefix(queue.get("name").text());
+        String address = withoutPrefix(queue.find("address").map(SourceNode::resourceName).orElse(name));
+        queue(queue, address, address.equals(name) ? "anycast" : "multicast", true);
+    }
+
+    private void queue(SourceNode source, String address, String routingType, boolean onlyQueue) {
+        String name = withoutPrefix(source.get("name").text());
+        OutputNode queue = new OutputNode(source).put("name", name)
+                .put("durable", source.flag("durable", true) ? null : false);
+        source.find("filter", "selector").ifPresent(filter -> queue.put("filter", filter(filter)));
+        OutputNode arguments = new OutputNode(source);
+        SettingMapping.apply(QUEUE_ARGUMENTS, source, arguments);
+        queue.put("arguments", arguments.content());
+        if (onlyQueue && name.equals(address)) {
+            config.queue(queue);
+        } else {
+            config.address(address).at("queues").append(name, queue.put("routing-type", routingType));
+            if (routingType.equals("anycast")) {
+                source.approximated(
+                        "only Core producers reach the queue through its address; others must name the queue");
+            } else if (source.has("address")) {
+                source.approximated("the queue subscribes to its address, so producers must send to that as a topic");
+            } else if (name.contains(".")) {
+                source.approximated("if this is a JMS durable subscription, declare it under 'subscriptions' instead");
+            }
+        }
+        queuesByAddress.computeIfAbsent(address, key -> new ArrayList<>()).add(name);
+    }
+
+    private static String filter(SourceNode filter) {
+        String text = filter.find("string").orElse(filter).text()
+                .replaceAll("\\b(AMQ|HQ)(Priority|Expiration|Timestamp)\\b(?=([^']*'[^']*')*[^']*$)", "JMS$2");
+        if (CORE_IDENTIFIER.matcher(text.replaceAll("'[^']*'", "")).find()) {
+            throw filter.unsupported("the filter uses a Core identifier that JMS selectors do not have");
+        }
+        return text.isBlank() ? null : text;
+    }
+
+    /** An entry of hornetq-users.xml. */
+    private void user(SourceNode user) {
+        config.access.user(user, user.get("name").text(), user.get("password"),
+                user.all("role").stream().map(role -> role.get("name").text()).toList());
+        if (user.name().equals("defaultuser")) {
+            user.approximated("clients must send this user's name and password");
+        }
+    }
+
+    private void securitySetting(SourceNode setting) {
+        Map<String, Set<String>> roles = new HashMap<>();
+        List<String> patterns;
+        try {
+            if (isManagement(setting)) {
+                return;
+            }
+            patterns = patterns(setting.get("match"));
+        } catch (RejectedSettingException e) {
+            config.access.unknownRestriction(setting);
+            throw e;
+        }
+        patterns.forEach(pattern -> config.access.rule(new RolePermissions.AccessRule(setting, pattern, roles, true)));
+        setting.each("permission", permission -> {
+            String type = permission.get("type").text();
+            Set<String> names = Set.copyOf(permission.get("roles").words());
+            switch (type) {
+                case "send", "consume", "createDurableQueue", "deleteDurableQueue" -> roles.put(type, names);
+                case "manage", "view", "edit" -> throw permission.unsupported("give the user a 'role' instead");
+                case "browse" -> permission.approximated("only the roles that may consume can browse");
+                default -> permission.skip(Kind.NOT_NEEDED,
+                        "temporary destinations and topics need no permission, and a subscription needs read");
+            }
+        });
+        Set<String> configure = new HashSet<>(roles.getOrDefault("createDurableQueue", Set.of()));
+        if (configure.retainAll(roles.getOrDefault("deleteDurableQueue", Set.of()))) {
+            setting.approximated("a role that may create but not delete queues can do neither; declare its queues");
+        }
+        roles.put("configure", configure);
+        roles.put("write", roles.getOrDefault("send", Set.of()));
+        roles.put("read", roles.getOrDefault("consume", Set.of()));
+    }
+}

@@ -1,0 +1,143 @@
+package io.sluicemq.importer;
+
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.broker.settings.AddressPattern;
+import io.sluicemq.broker.settings.SlowConsumerTopicRules;
+import io.sluicemq.server.ConfigInspector;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** The SluiceMQ configuration that the translators of all files fill. */
+final class ImportedConfig {
+
+    /** The prefixes that restrict a pattern in {@code address-settings} to one kind of address. */
+    static final String QUEUES = "jms.queue.";
+
+    static final String TOPICS = "jms.topic.";
+    static final String DEFAULT_HOST = "/";
+
+    /** The priorities of a queue that a JMS client creates. */
+    private static final int JMS_MAX_PRIORITY = 9;
+
+    final OutputNode root = new OutputNode(null);
+    final RolePermissions access = new RolePermissions();
+
+    private final Set<String> virtualHosts = new LinkedHashSet<>();
+    private SourceNode needsUsers;
+
+    ImportedConfig() {
+        // Fixes the order of the output.
+        List.of("listeners", "virtual-hosts", "users", "limits", "storage", "amqp10", "address-settings", "topics",
+                "virtual-host-limits", "declarations", "bridges", "federations").forEach(root::at);
+    }
+
+    static String withoutPrefix(String name) {
+        return name.startsWith(QUEUES) || name.startsWith(TOPICS) ? name.substring(QUEUES.length()) : name;
+    }
+
+    /** Returns a pattern in SluiceMQ's syntax, or rejects {@code source} if it is invalid. */
+    static String pattern(SourceNode source, String text) {
+        String pattern = text.replaceAll("(?<![^.])#(\\.#)+(?![^.])", "#");
+        AddressPattern.validate(pattern).ifPresent(error -> {
+            throw source.unsupported("the pattern " + error);
+        });
+        return pattern;
+    }
+
+    /** Whether {@code pattern} matches every name that {@code other} matches. */
+    static boolean covers(String pattern, String other) {
+        return SlowConsumerTopicRules.covers(pattern, other);
+    }
+
+    static boolean overlap(String one, String two) {
+        return AddressPattern.of(one).overlaps(AddressPattern.of(two));
+    }
+
+    /** Orders more specific patterns first. */
+    static int bySpecificity(String one, String two) {
+        return AddressPattern.of(one).compareTo(AddressPattern.of(two));
+    }
+
+    String virtualHost(String name) {
+        virtualHosts.add(name);
+        return name;
+    }
+
+    OutputNode addressSettings(String match) {
+        return root.at("address-settings").element("match", match);
+    }
+
+    /** Returns a list of declarations, such as {@code queues}. */
+    OutputNode declarations(String host, String list) {
+        return root.at("declarations").element("virtual-host", virtualHost(host)).at(list);
+    }
+
+    /** Declares a JMS queue, which has its name and may have further keys. */
+    void queue(OutputNode queue) {
+        declarations(DEFAULT_HOST, "queues")
+                .append(queue.at("name").content().toString(), queue.put("max-priority", JMS_MAX_PRIORITY));
+    }
+
+    OutputNode address(String name) {
+        return declarations(DEFAULT_HOST, "addresses").element("name", name);
+    }
+
+    /** Adds a listener. One with TLS is commented out, because its keys are in a Java key store. */
+    void listener(SourceNode source, String name, String host, int port, String clientAuth) {
+        expectUsers(source);
+        OutputNode listener = new OutputNode(source).put("host", host.replaceAll("[\\[\\]]", "")).put("port", port);
+        root.at("listeners").add(name, listener);
+        if (clientAuth != null) {
+            listener.at("tls").put("certificate", "server.pem").put("key", "server.key");
+            if (!clientAuth.equals("none")) {
+                listener.at("tls").put("client-ca", "clients.pem").put("client-auth", clientAuth);
+            }
+            listener.disable("export the key store to the PEM files that the listener names, then enable it");
+        }
+    }
+
+    /** Returns {@code client-auth} for a listener with TLS. */
+    static String clientAuth(boolean needed, boolean wanted) {
+        return needed ? "required" : wanted ? "optional" : "none";
+    }
+
+    /** Records that clients log in, so that a configuration without users is reported. */
+    void expectUsers(SourceNode source) {
+        if (needsUsers == null) {
+            needsUsers = source;
+        }
+    }
+
+    /** Returns valid YAML. Whatever the configuration reader rejects is commented out and reported. */
+    String toYaml(List<ImportNote> report) {
+        access.addUsers(this);
+        root.at("address-settings").removeBareElements();
+        if (!virtualHosts.isEmpty() && !virtualHosts.equals(Set.of(DEFAULT_HOST))) {
+            root.put("virtual-hosts", virtualHosts);
+        }
+        while (true) {
+            List<OutputNode.Line> lines = root.render();
+            String yaml = lines.stream().map(line -> line.text() + "\n").collect(Collectors.joining());
+            List<ConfigProblem> problems = ConfigInspector.problemsOf(yaml);
+            if (problems.isEmpty()) {
+                if (needsUsers != null && !root.at("users").isActive()) {
+                    report.add(new ImportNote(needsUsers.location(), ImportNote.Kind.APPROXIMATED, "",
+                            "no users were imported, so only the administrator guest can log in, from the broker's"
+                                    + " machine; run 'sluicemq user add', which removes guest"));
+                }
+                return yaml;
+            }
+            for (ConfigProblem problem : problems) {
+                OutputNode.Line line = lines.get(Math.clamp(problem.location().line() - 1L, 0, lines.size() - 1));
+                // Indexes and line numbers refer to the output, which the reader of the report has not seen yet.
+                String reason = problem.message().replaceAll("\\[\\d+]|, first on line \\d+", "");
+                if (line.text().startsWith("#") || !line.node().disable(reason)) {
+                    report.add(new ImportNote(problem.location(), ImportNote.Kind.ERROR, "", reason));
+                    return "";
+                }
+            }
+        }
+    }
+}

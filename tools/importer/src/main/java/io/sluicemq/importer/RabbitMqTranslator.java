@@ -1,0 +1,248 @@
+package io.sluicemq.importer;
+
+import io.sluicemq.api.users.PermissionPatterns;
+import io.sluicemq.server.config.PolicyMapper;
+import io.sluicemq.importer.ImportNote.Kind;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Translates the definitions that RabbitMQ exports, for a whole broker or for one virtual host. */
+final class RabbitMqTranslator {
+
+    /** SluiceMQ's roles from the highest, with the tags that grant them. */
+    private static final List<Map.Entry<String, List<String>>> ROLES = List.of(
+            Map.entry("administrator", List.of("administrator")),
+            Map.entry("operator", List.of("policymaker", "management")),
+            Map.entry("monitor", List.of("monitoring")));
+
+    private static final List<SettingMapping> USER_LIMITS = List.of(
+            SettingMapping.same("max-connections", RabbitMqTranslator::limit),
+            SettingMapping.same("max-channels", RabbitMqTranslator::limit));
+    private static final List<SettingMapping> HOST_LIMITS = List.of(
+            SettingMapping.same("max-connections", RabbitMqTranslator::limit),
+            SettingMapping.same("max-queues", RabbitMqTranslator::limit));
+
+    /** The idiom for "everything except a prefix", as in {@code ^(?!amq\.).*}. */
+    private static final Pattern EXCEPT_PREFIX =
+            Pattern.compile("\\^\\(\\?!((?:[\\w-]|\\\\\\.){1,40})\\)(\\.\\*\\$?)?");
+
+    private final ImportedConfig config;
+    private final List<SourceNode> files;
+    private final Map<String, OutputNode> users = new LinkedHashMap<>();
+    private final RabbitMqLinkTranslator links;
+
+    RabbitMqTranslator(ImportedConfig config, List<SourceNode> files) {
+        this.config = config;
+        this.files = files;
+        this.links = new RabbitMqLinkTranslator(config);
+    }
+
+    private void each(String list, Consumer<SourceNode> translator) {
+        files.forEach(file -> file.each(list, translator));
+    }
+
+    void translate() {
+        each("vhosts", host -> config.virtualHost(host.get("name").resourceName()));
+        each("users", this::user);
+        each("permissions", this::permission);
+        users.forEach((name, user) -> {
+            // Without either key, a user would have full access.
+            user.put("virtual-hosts", user.has("permissions") ? null : List.of());
+            config.root.at("users").append(name, user);
+        });
+        each("exchanges", this::exchange);
+        each("queues", this::queue);
+        each("bindings", this::binding);
+        each("policies", policy -> policy(policy, policy, "policies"));
+        each("parameters", this::parameter);
+        links.federate();
+    }
+
+    private String host(SourceNode node) {
+        return config.virtualHost(node.find("vhost").map(SourceNode::resourceName).orElse(ImportedConfig.DEFAULT_HOST));
+    }
+
+    private static Object limit(SourceNode node) {
+        return node.number() < 0 ? null : (Object) node.number();
+    }
+
+    /** Rewrites a negated prefix without lookahead, which RE2 does not have. */
+    static String re2(String regex) {
+        Matcher except = EXCEPT_PREFIX.matcher(regex);
+        if (!except.matches()) {
+            return regex;
+        }
+        String rest = "";
+        for (char letter : new StringBuilder(except.group(1).replace("\\", "")).reverse().toString().toCharArray()) {
+            rest = "($|[^" + letter + "]" + (rest.isEmpty() ? "" : "|[" + letter + "]" + rest) + ")";
+        }
+        return "^" + rest;
+    }
+
+    private void user(SourceNode source) {
+        config.expectUsers(source);
+        String name = source.get("name").text();
+        OutputNode user = new OutputNode(source).put("name", name);
+        String algorithm = source.text("hashing_algorithm", "sha256").replace("rabbit_password_hashing_", "");
+        if (!source.text("password", "").isEmpty()) {
+            user.put("password", source.text("password", ""));
+        } else if (!source.text("password_hash", "").isEmpty()) {
+            user.put("password-hash", source.text("password_hash", ""))
+                    .put("hashing-algorithm", algorithm.equals("sha256") ? null : algorithm);
+            source.get("password_hash").approximated("SCRAM cannot verify this hash, so clients must use PLAIN");
+        } else {
+            throw source.unsupported("the user has no password; use 'sluicemq user add --no-password'");
+        }
+        if (name.equals("guest")) {
+            user.put("loopback-only", true);
+            source.approximated("guest can log in only from the broker's machine, as by default in RabbitMQ");
+        }
+        List<String> tags = source.all("tags").stream().flatMap(tag -> tag.words().stream()).toList();
+        ROLES.stream().filter(role -> role.getValue().stream().anyMatch(tags::contains)).findFirst()
+                .ifPresent(role -> user.put("role", role.getKey()));
+        if (!List.of("administrator").containsAll(tags)) {
+            source.get("tags").approximated("management and policymaker become the role operator, and monitoring"
+                    + " monitor, in the user's virtual hosts; other tags grant nothing");
+        }
+        source.each("limits", limits -> SettingMapping.apply(USER_LIMITS, limits, user));
+        if (users.putIfAbsent(name, user) != null) {
+            throw source.unsupported("the user is already defined");
+        }
+    }
+
+    private void permission(SourceNode source) {
+        OutputNode user = users.get(source.get("user").text());
+        if (user == null) {
+            throw source.unsupported("its user is not imported");
+        }
+        Map<String, String> expressions = new HashMap<>();
+        List<String> permissions = List.of("configure", "write", "read");
+        permissions.forEach(permission -> expressions.put(permission, source.get(permission).text()));
+        OutputNode grant = user.at("permissions").element("virtual-host", host(source));
+        for (String permission : permissions) {
+            String regex = expressions.get(permission);
+            boolean nothing = regex.isEmpty() || regex.equals("^$");
+            grant.option(permission, nothing ? List.of() : List.of("regex:" + re2(regex)), source.get(permission));
+        }
+        PermissionPatterns.writeDifferenceFromRabbitMq(expressions.get("write"))
+                .ifPresent(difference -> source.get("write").approximated(difference));
+    }
+
+    private static OutputNode declaration(SourceNode source) {
+        return new OutputNode(source).put("name", source.get("name").text())
+                .put("durable", source.flag("durable", true) ? null : false)
+                .put("auto-delete", source.flag("auto_delete", false) ? true : null)
+                .put("arguments", arguments(source));
+    }
+
+    /** Erlang writes an empty map as a list. */
+    private static Map<?, ?> arguments(SourceNode source) {
+        Object arguments = source.find("arguments").map(SourceNode::json).orElse(Map.of());
+        if (arguments instanceof Map<?, ?> map) {
+            return map;
+        } else if (arguments.equals(List.of())) {
+            return Map.of();
+        }
+        throw source.get("arguments").invalid("an object");
+    }
+
+    private void exchange(SourceNode source) {
+        String name = source.get("name").text();
+        if (name.matches("|amq\\.(direct|fanout|topic|headers|match)")) {
+            source.skip(Kind.NOT_NEEDED, "the exchange always exists");
+            return;
+        }
+        config.declarations(host(source), "exchanges").append(name, declaration(source)
+                .put("type", source.text("type", null)).put("internal", source.flag("internal", false) ? true : null));
+        links.declared(host(source), name, "exchanges");
+    }
+
+    private void queue(SourceNode source) {
+        OutputNode queue = declaration(source);
+        Map<Object, Object> arguments = new LinkedHashMap<>(arguments(source));
+        source.find("type").map(SourceNode::text).filter(type -> !type.equals("classic"))
+                .ifPresent(type -> arguments.putIfAbsent("x-queue-type", type));
+        Object type = arguments.getOrDefault("x-queue-type", "classic");
+        if (type.equals("stream")) {
+            throw source.unsupported("streams are not supported");
+        } else if (type.equals("quorum")) {
+            source.approximated("the queue is replicated only if SluiceMQ runs as a cluster");
+        }
+        String name = source.get("name").text();
+        config.declarations(host(source), "queues").append(name, queue.put("arguments", arguments));
+        links.declared(host(source), name, type + "_queues");
+    }
+
+    private void binding(SourceNode source) {
+        if (source.get("source").text().isEmpty()) {
+            source.skip(Kind.NOT_NEEDED, "every queue is bound to the default exchange");
+            return;
+        }
+        OutputNode binding = new OutputNode(source).put("source", source.get("source").text())
+                .put(source.get("destination_type").oneOf("queue", "exchange"), source.get("destination").text())
+                .put("routing-key", source.text("routing_key", "")).put("arguments", arguments(source));
+        config.declarations(host(source), "bindings").append(binding.content().toString(), binding);
+    }
+
+    /** @param body the policy itself, or the value of an operator policy's parameter */
+    private void policy(SourceNode source, SourceNode body, String list) {
+        String pattern = re2(body.get("pattern").text());
+        String applyTo = body.text("apply-to", "all");
+        long priority = body.find("priority").map(SourceNode::number).orElse(0L);
+        SourceNode keys = body.get("definition");
+        Map<String, Object> definition = new LinkedHashMap<>();
+        for (SourceNode key : keys.peek()) {
+            if (key.name().startsWith("federation-upstream")) {
+                continue;
+            }
+            switch (PolicyMapper.supportOf(key.name())) {
+                case APPLIED -> definition.put(key.name(), key.json());
+                case NO_EFFECT -> {
+                    // Keys such as ha-mode still decide to which types of queue the policy applies.
+                    definition.put(key.name(), key.json());
+                    key.skip(Kind.NOT_NEEDED, "SluiceMQ stores and replicates all queues in one way");
+                }
+                case UNSUPPORTED -> key.skip(Kind.UNSUPPORTED, "SluiceMQ has no equivalent");
+            }
+        }
+        if (definition.isEmpty()) {
+            // The policy must remain, because it keeps those with a lower priority from applying.
+            // This key has no effect and, unlike queue-mode, excludes no type of queue.
+            definition.put("queue-leader-locator", "client-local");
+        }
+        String name = source.get("name").text();
+        config.declarations(host(source), list).append(name, new OutputNode(source).put("name", name)
+                .put("pattern", pattern).put("apply-to", applyTo).put("priority", priority)
+                .put("definition", definition));
+        if (list.equals("policies")) {
+            links.policy(new RabbitMqLinkTranslator.PolicyScope(host(source), pattern, applyTo, priority, keys));
+        }
+    }
+
+    private void parameter(SourceNode source) {
+        String component = source.get("component").text();
+        String name = source.get("name").text();
+        switch (component) {
+            case "operator_policy" -> policy(source, source.get("value"), "operator-policies");
+            case "vhost-limits" -> {
+                OutputNode limits = new OutputNode(source).put("name", host(source));
+                SettingMapping.apply(HOST_LIMITS, source.get("value"), limits);
+                if (limits.children().size() > 1) {
+                    config.root.at("virtual-host-limits").append(host(source), limits);
+                }
+            }
+            case "shovel" -> {
+                host(source); // the URIs name the virtual hosts that the shovel uses
+                links.shovel(source);
+            }
+            case "federation-upstream" -> links.upstream(host(source), name, source);
+            case "federation-upstream-set" -> links.upstreamSet(host(source), name, source);
+            default -> throw source.unsupported("SluiceMQ has no component " + component);
+        }
+    }
+}

@@ -1,0 +1,83 @@
+package io.sluicemq.importer;
+
+import static io.sluicemq.importer.ImportNote.Kind.NOT_NEEDED;
+import static io.sluicemq.importer.ImportNote.Kind.UNSUPPORTED;
+
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.importer.ImportNote.Kind;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/** Explains well-known settings that no translator reads. A setting without a row is reported as unsupported. */
+final class SkippedSettingReasons {
+
+    private record Row(Pattern names, Kind kind, String reason) {}
+
+    /** The first row whose expression matches the whole name applies. */
+    private static final List<Row> ROWS = List.of(
+            row("journal-retention.*", UNSUPPORTED, "consumed messages are not retained"),
+            row("(journal|bindings|paging|large-messages)-directory|dataDirectory|persistence(Adapter|Factory)",
+                    NOT_NEEDED,
+                    "SluiceMQ has its own store; set 'data' to a new directory. Stored messages are not imported"),
+            row("journal-.*|create-(bindings|journal)-dir|page-(size-bytes|sync-timeout|max-cache-size)"
+                    + "|(max-read|prefetch)-page-.*|.*[Cc]ursor.*|pending(Queue|Subscriber|DurableSubscriber)Policy"
+                    + "|max(Browse)?PageSize|tempUsage|amqpMinLargeMessageSize|optimizedDispatch|useCache"
+                    + "|max-redelivery-records", NOT_NEEDED,
+                    "tunes the storage of the source broker"),
+            row(".*thread-pool.*|critical-analyzer.*|.*-scan-period|expireMessagesPeriod|tcp[A-Z-].*|use-?(?i:epoll|nio)"
+                    + "|useKQueue|batch-?(?i:delay)|direct-?(?i:deliver)|amqp(Low)?Credits|graceful-shutdown-.*"
+                    + "|shutdownHooks|useShutdownHook|configuration-file-refresh-period|start", NOT_NEEDED,
+                    "tunes the process or the network of the source broker"),
+            row("name|id|brokerName|brokerId|description|metadata|tags|(rabbit|rabbitmq|product)_(version|name)"
+                    + "|rabbitmq_definition_format|original_(vhost|cluster)_name|explanation", NOT_NEEDED,
+                    "describes the source broker"),
+            row("DOCTYPE", UNSUPPORTED, "the DTD is not read, so its entities and default values are missing"),
+            row("default_queue_type", NOT_NEEDED, "imported queues keep their type; others are classic by default"),
+            row("federation-upstream(-set)?", UNSUPPORTED, "no imported upstream and declared name match the policy"),
+            row("global_parameters", NOT_NEEDED, "SluiceMQ has no global parameters"),
+            row("(any|multi)castPrefix", NOT_NEEDED,
+                    "queue://, topic://, jms.queue. and jms.topic. are always recognized; other prefixes are not"),
+            row("amqpDuplicateDetection|use-duplicate-detection", NOT_NEEDED, "duplicate detection is built in"),
+            row("auto-create-(addresses|jms-topics|dead-letter-resources|expiry-resources)", NOT_NEEDED,
+                    "topics always exist, and dead-letter and expiry queues are created on demand"),
+            row("(initial-|re)connect-attempts|retry-interval(-multiplier)?|(src-|dest-)?reconnect-delay", NOT_NEEDED,
+                    "a link always reconnects, with a delay that grows to max-retry-interval"),
+            row("entry|entries", NOT_NEEDED, "SluiceMQ has no JNDI server; clients name their destinations"),
+            row("schedulerSupport", NOT_NEEDED, "delayed delivery is always available"),
+            row("default-(address|queue)-routing-type", UNSUPPORTED,
+                    "the client says whether a name is a queue or a topic"),
+            row("page-limit-messages|global-max-messages", UNSUPPORTED,
+                    "use page-limit-bytes, or max-size-messages in virtual-host-limits"),
+            row("connection-factory", UNSUPPORTED, "a client setting; set it on the application's connection factory."
+                    + " The broker honors the client's producer-window-size and consumer-window-size"),
+            row("persistence-enabled|persistent", NOT_NEEDED, "persistent messages are always stored on disk"),
+            row("managementContext|useJmx|jmx-.*|management-.*|message-counter-.*|metrics", UNSUPPORTED,
+                    "SluiceMQ has no JMX; use the HTTP API or the Prometheus metrics"),
+            row("ha-policy|cluster-.*|(broadcast|discovery)-groups|shared-store|backup", UNSUPPORTED,
+                    "use a SluiceMQ cluster for availability, or a duplex federation to share load"),
+            row("max-disk-usage", UNSUPPORTED, "set storage.disk-free-limit or storage.max-size, which are sizes"),
+            row("diverts?|compositeQueue|mirroredQueue", UNSUPPORTED,
+                    "messages are not forwarded or copied; use an exchange with bindings"),
+            row("auto-delete-.*|gcInactiveDestinations|inactiveTime?outBeforeGC|config-delete-.*", UNSUPPORTED,
+                    "a queue remains until it is deleted"),
+            row("(min-|max-)?expiry-delay", UNSUPPORTED, "set the queue argument x-message-ttl, or a policy"),
+            row("(?i)sslContext|(key|trust)-?store.*", UNSUPPORTED, "SluiceMQ reads PEM files; see the key 'tls'"),
+            row("topic_permissions", UNSUPPORTED,
+                    "routing keys are not restricted, so these users have wider access than in RabbitMQ"),
+            row("jaas.*Plugin|security-setting-plugin", UNSUPPORTED, "JAAS and LDAP are not supported; pass"
+                    + " users.properties and groups.properties, or add users with 'sluicemq user add'"),
+            row("import", UNSUPPORTED, "Spring imports are not followed; pass the file if it configures the broker"),
+            row("bean|.*[Pp]lugins?|.*-interceptors", UNSUPPORTED, "SluiceMQ does not load Java classes"));
+
+    private SkippedSettingReasons() {}
+
+    private static Row row(String names, Kind kind, String reason) {
+        return new Row(Pattern.compile(names), kind, reason);
+    }
+
+    static Optional<ImportNote> of(String name, ConfigLocation location, String path) {
+        return ROWS.stream().filter(row -> row.names.matcher(name).matches()).findFirst()
+                .map(row -> new ImportNote(location, row.kind, path, row.reason));
+    }
+}

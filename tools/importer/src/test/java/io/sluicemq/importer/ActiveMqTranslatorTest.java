@@ -1,0 +1,118 @@
+package io.sluicemq.importer;
+
+import java.io.IOException;
+import org.junit.jupiter.api.Test;
+
+class ActiveMqTranslatorTest extends ImportFixture {
+
+    @Test
+    void shouldImportABrokerLikeTheDefaultOne() throws IOException {
+        convert("activemq.xml", """
+                <beans xmlns="http://www.springframework.org/schema/beans">
+                  <bean class="org.example.Helper"/>
+                  <amq:broker brokerName="localhost" dataDirectory="${activemq.data}">
+                    <destinationPolicy><policyMap><policyEntries><policyEntry topic="&gt;">
+                      <pendingMessageLimitStrategy><constantPendingMessageLimitStrategy limit="1000"/></pendingMessageLimitStrategy>
+                    </policyEntry></policyEntries></policyMap></destinationPolicy>
+                    <systemUsage><systemUsage>
+                      <memoryUsage><memoryUsage percentOfJvmHeap="70"/></memoryUsage>
+                      <storeUsage><storeUsage limit="100 gb"/></storeUsage>
+                    </systemUsage></systemUsage>
+                    <destinations><queue physicalName="a,b"/></destinations>
+                    <transportConnectors>
+                      <transportConnector name="openwire" uri="tcp://0.0.0.0:61616?maximumConnections=1000"/>
+                      <transportConnector name="stomp" uri="stomp://0.0.0.0:61613"/>
+                      <transportConnector name="tls" uri="amqp+nio+ssl://0.0.0.0:5671"/>
+                    </transportConnectors>
+                  </amq:broker>
+                  <import resource="jetty.xml"/>
+                </beans>
+                """);
+
+        assertOutput("""
+                listeners: {openwire: {host: 0.0.0.0, port: 61616}}
+                limits: {max-connections: 1000, message-memory: 60%}
+                storage: {max-size: 100GiB}
+                address-settings:
+                  - {match: jms.topic.#, slow-consumer: {message-count: 1000, policy: {name: notify}}}
+                  - {match: jms.queue.#, dead-letter-address: ActiveMQ.DLQ}
+                declarations: [{virtual-host: /, queues: [{name: a, max-priority: 9}, {name: b, max-priority: 9}]}]
+                """);
+        assertReported("activemq.xml:2: unsupported", "activemq.xml:5: approximated", "activemq.xml:14: unsupported",
+                "activemq.xml:15: unsupported: transportConnector[tls]: commented out", "activemq.xml:18: unsupported");
+    }
+
+    @Test
+    void shouldNotInheritFromAWiderPolicyEntry() throws IOException {
+        convert("activemq.xml", """
+                <policyEntries>
+                  <policyEntry queue="&gt;" memoryLimit="1mb" sendFailIfNoSpace="true"/>
+                  <policyEntry queue="orders">
+                    <deadLetterStrategy><individualDeadLetterStrategy queuePrefix="DLQ."/></deadLetterStrategy>
+                  </policyEntry>
+                </policyEntries>
+                <redeliveryPolicyMap><redeliveryPolicyEntries>
+                  <redeliveryPolicy topic="news.*" maximumRedeliveries="4" useExponentialBackOff="true" backOffMultiplier="2"/>
+                </redeliveryPolicyEntries></redeliveryPolicyMap>
+                """);
+
+        assertOutput("""
+                address-settings:
+                  - {match: jms.queue.#, max-size-bytes: 1MiB, address-full-policy: fail}
+                  - {match: jms.queue.orders, dead-letter-address: DLQ.orders, max-size-bytes: none, address-full-policy: page}
+                  - {match: jms.topic.news.*, max-delivery-attempts: 5, redelivery-delay: 1s, redelivery-delay-multiplier: 2.0,
+                     max-redelivery-delay: 365d, dead-letter-address: ActiveMQ.DLQ}
+                """);
+    }
+
+    @Test
+    void shouldImportNetworkConnectors() throws IOException {
+        convert("activemq.xml", """
+                <networkConnectors>
+                  <networkConnector name="mesh" uri="static:(tcp://a:1,failover:(tcp://b:2,tcp://c:3))" duplex="true" networkTTL="3">
+                    <excludedDestinations><topic physicalName="&gt;"/></excludedDestinations>
+                  </networkConnector>
+                  <networkConnector name="hub" uri="masterslave:(ssl://d:4,ssl://e:5)" userName="u" password="p">
+                    <staticallyIncludedDestinations><queue physicalName="audit.&gt;"/></staticallyIncludedDestinations>
+                  </networkConnector>
+                  <networkConnector uri="multicast://default"/>
+                </networkConnectors>
+                """);
+
+        assertOutput("""
+                bridges:
+                  - {name: mesh, urls: ['amqp://a:1'], queues: ['#'], duplex: true, max-hops: 3}
+                  - {name: mesh-2, urls: ['amqp://b:2', 'amqp://c:3'], queues: ['#'], duplex: true, max-hops: 3}
+                  - {name: hub-queues, %1$s, queues: ['#'], exclude: [audit.#]}
+                  - {name: hub-topics, %1$s, topics: ['#']}
+                  - {name: hub-static, %1$s, queues: [audit.#], forward: always}
+                """.formatted("urls: ['amqps://d:4', 'amqps://e:5'], user: u, password: p"));
+        assertReported("activemq.xml:8: unsupported: networkConnectors/networkConnector");
+    }
+
+    @Test
+    void shouldGrantNoMoreThanTheAuthorizationMap() throws IOException {
+        String plugins = """
+                <plugins><simpleAuthenticationPlugin><users>
+                  <authenticationUser username="ann" password="${secret}" groups="staff"/>
+                </users></simpleAuthenticationPlugin>%s</plugins>
+                """;
+        convert("activemq.xml", plugins.formatted("""
+                <authorizationPlugin><map><authorizationMap><authorizationEntries>
+                  <authorizationEntry topic="&gt;" read="staff"/>
+                  <authorizationEntry queue="orders.&gt;" write="staff" admin="admins"/>
+                </authorizationEntries></authorizationMap></map></authorizationPlugin>
+                """), "credentials.properties", "secret=s");
+        String user =
+                "users: [{name: ann, password: s, permissions: [{virtual-host: /, configure: [], write: %s, read: []}]}]";
+        assertOutput(user.formatted("[orders.#]"));
+        assertReported("activemq.xml:4: unsupported: authorizationEntry[>]: user ann does not get read permission");
+
+        convert("activemq.xml", plugins.formatted("<authorizationPlugin><map><lDAPAuthorizationMap/></map>"
+                + "</authorizationPlugin>"), "credentials.properties", "secret=s");
+        assertOutput(user.formatted("[]"));
+
+        convert("activemq.xml", plugins.formatted(""), "credentials.properties", "secret=s");
+        assertOutput("users: [{name: ann, password: s}]");
+    }
+}

@@ -1,0 +1,174 @@
+package io.sluicemq.importer;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import org.junit.jupiter.api.Test;
+
+class ArtemisTranslatorTest extends ImportFixture {
+
+    @Test
+    void shouldImportABrokerLikeTheDefaultOne() throws IOException {
+        convert("broker.xml", """
+                <configuration xmlns="urn:activemq"><core xmlns="urn:activemq:core">
+                  <journal-type>NIO</journal-type>
+                  <acceptors>
+                    <acceptor name="all">tcp://0.0.0.0:61616?tcpSendBufferSize=1048576;protocols=CORE,STOMP</acceptor>
+                    <acceptor name="mqtt">tcp://0.0.0.0:1883?protocols=MQTT</acceptor>
+                    <acceptor name="tls">tcp://0.0.0.0:5671?sslEnabled=true;needClientAuth=true</acceptor>
+                  </acceptors>
+                  <address-settings>
+                    <address-setting match="#">
+                      <dead-letter-address>DLA</dead-letter-address>
+                      <expiry-address>Expired</expiry-address>
+                      <max-size-bytes>-1</max-size-bytes>
+                      <auto-create-queues>false</auto-create-queues>
+                    </address-setting>
+                    <address-setting match="job">
+                      <max-size-bytes>10Mb</max-size-bytes>
+                      <address-full-policy>BLOCK</address-full-policy>
+                      <redelivery-delay>5000</redelivery-delay>
+                      <max-delivery-attempts>-1</max-delivery-attempts>
+                    </address-setting>
+                  </address-settings>
+                  <addresses>
+                    <address name="DLA"><anycast><queue name="DLQ"/></anycast></address>
+                    <address name="job"><anycast><queue name="jobs"/></anycast></address>
+                    <address name="prices"><anycast><queue name="prices" last-value-key="id"/></anycast></address>
+                    <address name="news"><multicast>
+                      <queue name="urgent"><filter string="AMQPriority > 4"/></queue>
+                    </multicast></address>
+                  </addresses>
+                </core></configuration>
+                """);
+
+        assertOutput("""
+                listeners: {all: {host: 0.0.0.0, port: 61616}}
+                amqp10: {auto-create-queues: false}
+                address-settings:
+                  - {match: '#', max-size-bytes: none, dead-letter-address: DLQ, expiry-address: Expired, max-delivery-attempts: 10}
+                  - {match: job, %1$s}
+                declarations:
+                  - virtual-host: /
+                    queues: [{name: prices, arguments: {x-last-value-key: id}, max-priority: 9}]
+                    addresses:
+                      - {name: DLA, queues: [{name: DLQ, routing-type: anycast}]}
+                      - {name: job, queues: [{name: jobs, routing-type: anycast}]}
+                      - {name: news, queues: [{name: urgent, filter: JMSPriority > 4, routing-type: multicast}]}
+                """.formatted("max-size-bytes: 10MiB, address-full-policy: block, max-delivery-attempts: none,"
+                + " redelivery-delay: 5s"));
+        assertThat(result.yaml()).contains("#       client-auth: required");
+        assertReported("broker.xml:2: not needed", "broker.xml:4: approximated: no users were imported",
+                "broker.xml:5: unsupported: acceptor[mqtt]", "broker.xml:6: unsupported: acceptor[tls]: commented out");
+    }
+
+    @Test
+    void shouldMergeTheFilesOfHornetQ() throws IOException {
+        convert("hornetq-configuration.xml", """
+                <configuration xmlns="urn:hornetq">
+                  <acceptors>
+                    <acceptor name="netty"><factory-class>org.hornetq.NettyAcceptorFactory</factory-class></acceptor>
+                    <acceptor name="tls"><factory-class>org.hornetq.NettyAcceptorFactory</factory-class>
+                      <param key="port" value="5500"/><param key="ssl-enabled" value="${tls}"/></acceptor>
+                  </acceptors>
+                  <security-settings><security-setting match="jms.#">
+                    <permission type="send" roles="writers"/><permission type="consume" roles="readers"/>
+                  </security-setting></security-settings>
+                  <address-settings><address-setting match="jms.queue.orders">
+                    <dead-letter-address>jms.queue.DLQ</dead-letter-address><max-delivery-attempts>3</max-delivery-attempts>
+                  </address-setting></address-settings>
+                </configuration>
+                """, "hornetq-jms.xml", """
+                <configuration xmlns="urn:hornetq">
+                  <queue name="orders"><entry name="/queue/orders"/><selector string="n=1"/><durable>false</durable></queue>
+                  <topic name="news"/>
+                </configuration>
+                """, "hornetq-users.xml", """
+                <configuration><user name="ann" password="007"><role name="writers"/></user></configuration>
+                """);
+
+        assertOutput("""
+                listeners: {netty: {host: localhost, port: 5445}}
+                users: [{name: ann, password: "007", permissions: [{virtual-host: /, configure: [], write: ['#'], read: []}]}]
+                address-settings: [{match: jms.queue.orders, dead-letter-address: DLQ, max-delivery-attempts: 3}]
+                declarations:
+                  - {virtual-host: /, queues: [{name: orders, durable: false, filter: n=1, max-priority: 9}], addresses: [{name: news}]}
+                """);
+    }
+
+    @Test
+    void shouldNotGrantAPatternThatAMoreSpecificRuleRestricts() throws IOException {
+        convert("broker.xml", """
+                <security-setting match="#"><permission type="send" roles="staff,admins"/></security-setting>
+                <security-setting match="payroll.#"><permission type="send" roles="admins"/></security-setting>
+                <security-setting match="activemq.management#"><permission type="send" roles="none"/></security-setting>
+                """, "artemis-users.properties", "ann=a\nbob=b\neve=ENC(1024:AA:BB)", "artemis-roles.properties",
+                "admins=ann,eve\nstaff=bob");
+
+        assertOutput("""
+                users:
+                  - {name: ann, password: a, permissions: [{virtual-host: /, configure: [], write: ['#', payroll.#], read: []}]}
+                  - {name: bob, password: b, permissions: [{virtual-host: /, configure: [], write: [], read: []}]}
+                """);
+        assertReported("broker.xml:1: unsupported: security-setting[#]: user bob does not get write permission",
+                "artemis-users.properties:3: unsupported: eve: the password is hashed");
+
+        convert("broker.xml", """
+                <security-setting match="#"><permission type="send" roles="staff"/></security-setting>
+                <security-setting match="${restricted}"/>
+                """, "users.properties", "bob=b", "roles.properties", "staff=bob");
+        assertOutput(
+                "users: [{name: bob, password: b, permissions: [{virtual-host: /, configure: [], write: [], read: []}]}]");
+    }
+
+    @Test
+    void shouldNotDiscardOrDisconnectWhereTheSourceWouldNot() throws IOException {
+        convert("broker.xml", """
+                <wildcard-addresses><any-words>&gt;</any-words></wildcard-addresses>
+                <address-setting match="&gt;">
+                  <dead-letter-address>${dlq}</dead-letter-address><max-delivery-attempts>2</max-delivery-attempts>
+                  <slow-consumer-threshold>5</slow-consumer-threshold><slow-consumer-policy>KILL</slow-consumer-policy>
+                </address-setting>
+                <address-setting match="batch.&gt;"><slow-consumer-threshold>-1</slow-consumer-threshold></address-setting>
+                <address-setting match="rare">
+                  <slow-consumer-threshold-measurement-unit>MESSAGES_PER_HOUR</slow-consumer-threshold-measurement-unit>
+                </address-setting>
+                """);
+
+        assertOutput("""
+                address-settings:
+                  - {match: '#', dead-letter-address: DLQ, max-delivery-attempts: 2, slow-consumer: {rate: 5, policy: {name: delete}}}
+                  - {match: batch.#, slow-consumer: {rate: 1, policy: {name: notify}}}
+                  - {match: rare, slow-consumer: {rate: 1, policy: {name: notify}}}
+                """);
+    }
+
+    @Test
+    void shouldImportBridgesFederationsAndBrokerConnections() throws IOException {
+        convert("broker.xml", """
+                <connector name="b">tcp://b.example:61617?sslEnabled=true;consumerWindowSize=0</connector>
+                <bridge name="to b"><queue-name>out</queue-name><forwarding-address>in</forwarding-address>
+                  <user>u</user><password>p</password><static-connectors><connector-ref>b</connector-ref></static-connectors>
+                </bridge>
+                <bridge name="some"><queue-name>out</queue-name><filter string="n=1"/></bridge>
+                <federation name="f" user="u" password="p">
+                  <upstream name="up"><static-connectors><connector-ref>b</connector-ref></static-connectors>
+                    <policy ref="set"/></upstream>
+                  <policy-set name="set"><policy ref="queues"/><policy ref="topics"/></policy-set>
+                  <queue-policy name="queues"><include queue-match="#" address-match="jobs.#"/>
+                    <exclude queue-match="jobs.local" address-match="#"/></queue-policy>
+                  <address-policy name="topics" max-hops="2"><include address-match="news"/></address-policy>
+                </federation>
+                <amqp-connection name="c" uri="tcp://c:5672#tcp://d:5672"><sender address-match="audit.#"/></amqp-connection>
+                """);
+
+        assertOutput("""
+                bridges:
+                  - {name: to-b, %1$s, queues: [out], remote-address: in, forward: always, max-hops: 16}
+                  - {name: c, urls: ['amqp://c:5672', 'amqp://d:5672'], queues: [audit.#], forward: always, max-hops: 16}
+                federations:
+                  - {name: up, %1$s, queues: [jobs.#], topics: [news], exclude: [jobs.local], consumer-window-size: 0, max-hops: 2}
+                """.formatted("urls: ['amqps://b.example:61617'], user: u, password: p"));
+        assertReported("broker.xml:5: unsupported: bridge[some]: not imported because of filter on line 5");
+    }
+}

@@ -1,0 +1,132 @@
+package io.sluicemq.importer;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.security.ResourceNamePattern;
+import java.io.IOException;
+import java.util.Base64;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class RabbitMqTranslatorTest extends ImportFixture {
+
+    @Test
+    void shouldImportUsersTopologyAndPolicies() throws IOException {
+        String hash = Base64.getEncoder().encodeToString(new byte[36]);
+        convert("d.json", """
+                {"vhosts": [{"name": "shop"}],
+                 "users": [
+                  {"name": "ann", "password_hash": "%s", "tags": ["monitoring"], "limits": {"max-channels": 5}},
+                  {"name": "guest", "password": "guest", "tags": "administrator"}],
+                 "permissions": [{"user": "ann", "vhost": "shop", "configure": "", "write": ".*", "read": "(?<=a)b"}],
+                 "topic_permissions": [{"user": "ann", "vhost": "shop", "exchange": "x", "write": "a", "read": "a"}],
+                 "exchanges": [{"name": "x", "vhost": "shop", "type": "topic", "durable": true, "arguments": {}},
+                  {"name": "later", "vhost": "shop", "type": "x-delayed-message"}],
+                 "queues": [{"name": "q", "vhost": "shop", "durable": false, "arguments": {"x-message-ttl": 5}},
+                  {"name": "s", "vhost": "shop", "arguments": {"x-queue-type": "stream"}}],
+                 "bindings": [{"source": "x", "vhost": "shop", "destination": "q", "destination_type": "queue", "routing_key": "#"},
+                  {"source": "x", "vhost": "shop", "destination": "s", "destination_type": "queue", "routing_key": "#"}],
+                 "policies": [{"name": "p", "vhost": "shop", "pattern": "^q", "definition": {"max-length": 9, "max-age": "1D"}}],
+                 "parameters": [{"component": "vhost-limits", "vhost": "shop", "name": "limits", "value": {"max-queues": 7}}]}
+                """.formatted(hash));
+
+        assertOutput("""
+                virtual-hosts: [shop]
+                users:
+                  - {name: ann, password-hash: %s, role: monitor, max-channels: 5,
+                     permissions: [{virtual-host: shop, configure: [], write: ['regex:.*']}]}
+                  - {name: guest, password: guest, loopback-only: true, role: administrator, virtual-hosts: []}
+                virtual-host-limits: [{name: shop, max-queues: 7}]
+                declarations:
+                  - virtual-host: shop
+                    exchanges: [{name: x, type: topic}]
+                    queues: [{name: q, durable: false, arguments: {x-message-ttl: 5}}]
+                    bindings: [{source: x, queue: q, routing-key: '#'}]
+                    policies: [{name: p, pattern: ^q, apply-to: all, priority: 0, definition: {max-length: 9}}]
+                """.formatted(hash));
+        assertReported("d.json:5: unsupported", "d.json:6: unsupported: topic_permissions", "d.json:8: unsupported",
+                "d.json:10: unsupported", "d.json:12: unsupported", "d.json:13: unsupported: policies[p]/max-age");
+        assertThat(report()).noneMatch(line -> line.contains(hash));
+    }
+
+    @Test
+    void shouldReportWritePermissionsThatActDifferently() throws IOException {
+        convert("d.json", """
+                {"users": [{"name": "ann", "password": "secret"}],
+                 "permissions": [
+                  {"user": "ann", "vhost": "a", "configure": "", "write": "^$", "read": ""},
+                  {"user": "ann", "vhost": "b", "configure": "", "write": "^.*$", "read": ""},
+                  {"user": "ann", "vhost": "c", "configure": "", "write": "^amq", "read": ""}]}
+                """);
+
+        assertThat(report()).filteredOn(line -> line.contains("amq.default")).singleElement().asString()
+                .contains("d.json:5");
+    }
+
+    @Test
+    void shouldKeepTheKeysThatExcludeAQueueTypeFromAPolicy() throws IOException {
+        convert("d.json", """
+                {"policies": [{"name": "p", "pattern": "q", "definition": {"ha-mode": "all", "message-ttl": 5}}]}
+                """);
+
+        assertOutput("""
+                declarations:
+                  - virtual-host: /
+                    policies: [{name: p, pattern: q, apply-to: all, priority: 0, definition: {ha-mode: all, message-ttl: 5}}]
+                """);
+    }
+
+    @Test
+    void shouldReportNullAndRepeatedArguments() throws IOException {
+        convert("d.json", """
+                {"queues": [{"name": "q", "arguments": {"a": null, "b": 1,
+                  "b": 2}}]}
+                """);
+
+        assertOutput("declarations: [{virtual-host: /, queues: [{name: q, arguments: {b: 2}}]}]");
+        assertReported("d.json:1: unsupported: queues[q]/arguments: the null value of 'a'",
+                "d.json:2: approximated: queues[q]/b");
+    }
+
+    @Test
+    void shouldImportShovelsAndFederation() throws IOException {
+        convert("d.json", """
+                {"queues": [{"name": "jobs"}, {"name": "other"}],
+                 "policies": [{"name": "f", "pattern": "^jobs", "definition": {"federation-upstream-set": "all"}}],
+                 "parameters": [
+                  {"component": "federation-upstream", "name": "up", "value": {"uri": "amqps://u:p%40@a/v%2F1", "max-hops": 2}},
+                  {"component": "shovel", "name": "out", "value": {"src-uri": "amqp://", "src-queue": "other",
+                    "dest-uri": ["amqp://b", "amqp://c:1"], "dest-exchange": "x", "dest-exchange-key": "a b"}},
+                  {"component": "shovel", "name": "in", "value": {"src-uri": "amqp://b", "src-queue": "far",
+                    "dest-uri": "amqp://", "dest-queue": "near"}},
+                  {"component": "shovel", "name": "once", "value": {"src-uri": "amqp://", "src-queue": "jobs",
+                    "dest-uri": "amqp://b", "dest-queue": "jobs", "src-delete-after": "queue-length"}}]}
+                """);
+
+        assertOutput("""
+                declarations:
+                  - virtual-host: /
+                    queues: [{name: jobs}, {name: other}]
+                    policies: [{name: f, pattern: ^jobs, apply-to: all, priority: 0,
+                                definition: {queue-leader-locator: client-local}}]
+                bridges:
+                  - {name: out, urls: ['amqp://b:5672', 'amqp://c:1'], queues: [other], forward: always, max-hops: 16,
+                     remote-address: /exchanges/x/a%20b}
+                federations:
+                  - {name: in, urls: ['amqp://b:5672'], queues: [near], max-hops: 16, remote-address: /queues/far}
+                  - {name: up, urls: ['amqps://a:5671'], queues: [jobs], user: u, password: p@, remote-virtual-host: v/1, max-hops: 2}
+                """);
+        assertReported("d.json:9: unsupported: parameters[once]");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "a", "amq", "amq.", "amq.gen", "amqp", "orders", "x.amq."})
+    void shouldRewriteANegatedPrefixExactly(String name) {
+        String regex = "^(?!amq\\.).*";
+
+        assertThat(ResourceNamePattern.of("regex:" + RabbitMqTranslator.re2(regex)).matches(name))
+                .isEqualTo(Pattern.compile(regex).matcher(name).find());
+    }
+}

@@ -1,0 +1,40 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0"
+         xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>io.sluicemq</groupId>
+    <artifactId>sluicemq</artifactId>
+    <version>0.1.0-SNAPSHOT</version>
+    <relativePath>../../pom.xml</relativePath>
+  </parent>
+  <artifactId>sluicemq-junit</artifactId>
+  <description>A JUnit 5 and 6 extension that starts an embedded broker.</description>
+  <properties>
+    <!-- Compiled and tested with JUnit 5, and tested with JUnit 6 by test/embedding. -->
+    <junit.version>5.13.4</junit.version>
+  </properties>
+  <dependencies>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-server</artifactId>
+    </dependency>
+    <!-- The application chooses its JUnit version. -->
+    <dependency>
+      <groupId>org.junit.jupiter</groupId>
+      <artifactId>junit-jupiter-api</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.junit.platform</groupId>
+      <artifactId>junit-platform-testkit</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>com.rabbitmq</groupId>
+      <artifactId>amqp-client</artifactId>
+      <scope>test</scope>
+    </dependency>
+  </dependencies>
+</project>
