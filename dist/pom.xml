@@ -141,7 +141,7 @@
                   <dst>/etc/default/sluicemq</dst>
                 </data>
                 <data>
-                  <src>${maven.multiModuleProjectDirectory}/extras/systemd/sluicemq.service</src>
+                  <src>${maven.multiModuleProjectDirectory}/dist/extras/systemd/sluicemq.service</src>
                   <type>file</type>
                   <dst>/lib/systemd/system/sluicemq.service</dst>
                 </data>

@@ -47,7 +47,7 @@
       <directoryMode>0755</directoryMode>
     </fileSet>
     <fileSet>
-      <directory>${maven.multiModuleProjectDirectory}/extras</directory>
+      <directory>${maven.multiModuleProjectDirectory}/dist/extras</directory>
       <outputDirectory>extras</outputDirectory>
       <fileMode>0644</fileMode>
       <directoryMode>0755</directoryMode>

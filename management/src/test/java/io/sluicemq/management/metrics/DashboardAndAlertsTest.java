@@ -20,8 +20,8 @@ import tools.jackson.databind.json.JsonMapper;
 /** Checks the bundled Grafana dashboard and Prometheus alerts against the exported metrics. */
 class DashboardAndAlertsTest {
 
-    private static final Path DASHBOARD = MetricsReference.file("extras/grafana/sluicemq.json");
-    private static final Path ALERTS = MetricsReference.file("extras/prometheus/alerts.yaml");
+    private static final Path DASHBOARD = MetricsReference.file("dist/extras/grafana/sluicemq.json");
+    private static final Path ALERTS = MetricsReference.file("dist/extras/prometheus/alerts.yaml");
     private static final Pattern NAME = Pattern.compile("\\b(?:sluicemq|jvm|process|system)_[a-z_]+");
 
     private static void assertAllExist(String text) {

@@ -1,6 +1,6 @@
 # SluiceMQ container image. Run `mvn package` in a checkout, then:
 #
-#   docker build -f extras/docker/Dockerfile -t sluicemq .
+#   docker build -f dist/extras/docker/Dockerfile -t sluicemq .
 #   docker run -p 5672:5672 -v sluicemq:/var/lib/sluicemq -v ./sluicemq.yaml:/etc/sluicemq/sluicemq.yaml:ro sluicemq
 #
 # Override configuration keys with -e SLUICEMQ__LIMITS__HEARTBEAT=30s. The heap uses half of the --memory limit.
