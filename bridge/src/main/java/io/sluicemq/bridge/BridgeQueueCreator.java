@@ -3,8 +3,8 @@ package io.sluicemq.bridge;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.link.LinkBroker;
-import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.bridge.BridgeBroker;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
@@ -23,17 +23,17 @@ final class BridgeQueueCreator implements SessionListener {
 
     private static final Logger LOG = LoggerFactory.getLogger(BridgeQueueCreator.class);
 
-    private final LinkEntry entry;
+    private final BridgeEntry entry;
     private final Loop loop;
     private final CompletableFuture<Void> done = new CompletableFuture<>();
     private int pending = 1;
 
-    BridgeQueueCreator(LinkEntry entry, Loop loop) {
+    BridgeQueueCreator(BridgeEntry entry, Loop loop) {
         this.entry = entry;
         this.loop = loop;
     }
 
-    CompletableFuture<Void> run(LinkBroker broker, String virtualHost, UserPrincipal user) {
+    CompletableFuture<Void> run(BridgeBroker broker, String virtualHost, UserPrincipal user) {
         Broker.SessionSpec spec =
                 new Broker.SessionSpec(virtualHost, user, entry.label(), Amqp10Protocol.NAME, "SluiceMQ", this);
         broker.connect(spec, loop, Callback.of(session -> create(broker, session), error -> {
@@ -43,11 +43,11 @@ final class BridgeQueueCreator implements SessionListener {
         return done;
     }
 
-    private void create(LinkBroker broker, BrokerSession session) {
-        for (LinkQueueSpec topics : new LinkedTopics(entry).topics(null)) {
+    private void create(BridgeBroker broker, BrokerSession session) {
+        for (BridgeQueueSpec topics : new BridgedTopics(entry).topics(null)) {
             broker.links(session).updateQueue(topics, null, step(session));
         }
-        LinkedQueueNames names = new LinkedQueueNames(entry);
+        BridgedQueueNames names = new BridgedQueueNames(entry);
         for (String queue : names.literals()) {
             if (names.test(queue) && !session.addresses().queueExists(queue)) {
                 session.addresses().autoCreateQueue(queue, step(session));

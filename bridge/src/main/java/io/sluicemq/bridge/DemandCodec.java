@@ -1,6 +1,6 @@
 package io.sluicemq.bridge;
 
-import io.sluicemq.api.link.DemandSource;
+import io.sluicemq.api.bridge.DemandSource;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.protocol.amqp10.message.CommaSeparatedList;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package io.sluicemq.bridge;
 
-import io.sluicemq.api.link.LinkInterest;
+import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.protocol.amqp10.message.CommaSeparatedList;
 import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
 import java.util.ArrayList;
@@ -27,15 +27,15 @@ final class InterestCodec {
     /** Precedes the names, which may be empty. */
     private static final String NAME = "=";
 
-    private List<LinkInterest> received = new ArrayList<>(0);
+    private List<BridgeInterest> received = new ArrayList<>(0);
     private int chars;
 
     /** Returns the properties of each flow frame to send. */
-    static List<LinkProperties> encode(List<LinkInterest> interests) {
+    static List<LinkProperties> encode(List<BridgeInterest> interests) {
         List<LinkProperties> parts = new ArrayList<>();
         List<String> items = new ArrayList<>();
         int length = 0;
-        for (LinkInterest each : interests) {
+        for (BridgeInterest each : interests) {
             if (length > PART_CHARS) {
                 parts.add(new LinkProperties().put(PART, CommaSeparatedList.join(items)).put(MORE, true));
                 items.clear();
@@ -56,7 +56,7 @@ final class InterestCodec {
      *
      * @throws IllegalArgumentException if the set is malformed or too large
      */
-    List<LinkInterest> decode(LinkProperties flow) {
+    List<BridgeInterest> decode(LinkProperties flow) {
         String part = flow.text(PART);
         if (part == null) {
             return null;
@@ -70,18 +70,18 @@ final class InterestCodec {
         if (flow.flag(MORE)) {
             return null;
         }
-        List<LinkInterest> complete = received;
+        List<BridgeInterest> complete = received;
         received = new ArrayList<>(0);
         chars = 0;
         return complete;
     }
 
-    private static LinkInterest interest(List<String> fields) {
+    private static BridgeInterest interest(List<String> fields) {
         if (fields.size() <= FIXED_FIELDS
                 || fields.stream().anyMatch(field -> field.length() > StoredMessageCodec.MAX_NODE_BYTES)) {
             throw new IllegalArgumentException("property " + PART + " is invalid");
         }
-        return new LinkInterest(
+        return new BridgeInterest(
                 fields.get(0).substring(NAME.length()),
                 fields.get(1).substring(NAME.length()),
                 fields.get(2).equals(DURABLE),

@@ -37,14 +37,14 @@ enum PeerDialect {
 
     /** @param template null for the product's queue address */
     String address(String template, String queue) {
-        String usual = this == RABBITMQ ? "/queues/" + LinkEntry.PLACEHOLDER : LinkEntry.PLACEHOLDER;
+        String usual = this == RABBITMQ ? "/queues/" + BridgeEntry.PLACEHOLDER : BridgeEntry.PLACEHOLDER;
         String name = this == RABBITMQ ? QpidAddressConverter.encoded(queue) : queue;
-        return Objects.requireNonNullElse(template, usual).replace(LinkEntry.PLACEHOLDER, name);
+        return Objects.requireNonNullElse(template, usual).replace(BridgeEntry.PLACEHOLDER, name);
     }
 
     String topicAddress(String topic) {
         return switch (this) {
-            case RABBITMQ -> address("/exchanges/amq.topic/" + LinkEntry.PLACEHOLDER, topic);
+            case RABBITMQ -> address("/exchanges/amq.topic/" + BridgeEntry.PLACEHOLDER, topic);
             case BROKER_J -> "amq.topic/" + topic;
             case ACTIVEMQ -> "topic://" + topic;
             case SLUICEMQ, GENERIC -> topic;

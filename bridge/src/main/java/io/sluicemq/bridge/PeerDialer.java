@@ -3,11 +3,11 @@ package io.sluicemq.bridge;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.blocking.BlockingEpisode.Subject;
-import io.sluicemq.api.link.LinkConfig;
-import io.sluicemq.api.link.LinkState;
-import io.sluicemq.api.link.LinkStatus;
-import io.sluicemq.api.link.LinkUrl;
-import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 
 /** Keeps a configured entry connected: tries its URLs in turn, backs off, and logs each reason for failure once. */
 @LoopOwned
-final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler, LinkedPeer.Listener {
+final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler, BridgedPeer.Listener {
 
     private static final Logger LOG = LoggerFactory.getLogger(PeerDialer.class);
 
@@ -33,48 +33,48 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
 
     private static final int MAX_LOGGED_REASONS = 16;
 
-    private final BrokerLinkEngine engine;
-    private final LinkConfig config;
-    private final LinkEntry entry;
+    private final BridgeEngine engine;
+    private final BridgeConfig config;
+    private final BridgeEntry entry;
     private final Loop loop;
     private final UserPrincipal user;
     private final RetryBackoff backoff;
-    private final LinkTimer timer;
-    private final LinkBlockRecorder blocks;
+    private final BridgeTimer timer;
+    private final BridgeBlockRecorder blocks;
     private final Set<String> logged = new HashSet<>();
     private int urlIndex;
     private String hostname;
     private PeerDialect dialect = PeerDialect.GENERIC;
     private TransportConnection transport;
-    private LinkedPeer peer;
+    private BridgedPeer peer;
     private boolean open;
     private boolean stopped;
-    private LinkState state = LinkState.CONNECTING;
+    private BridgeState state = BridgeState.CONNECTING;
     private String reason = "";
     private long sinceMillis;
     private long sent;
     private long received;
 
-    PeerDialer(BrokerLinkEngine engine, LinkConfig config, Loop loop) {
+    PeerDialer(BridgeEngine engine, BridgeConfig config, Loop loop) {
         this.engine = engine;
         this.config = config;
-        this.entry = LinkEntry.of(config);
+        this.entry = BridgeEntry.of(config);
         this.loop = loop;
         this.user = UserPrincipal.named(entry.label(), UserAccess.ALL.withLink(true));
         this.backoff = new RetryBackoff(
                 entry.maxRetryInterval(), engine.environment().jitterSeed() + entry.name().hashCode());
-        this.timer = new LinkTimer(loop);
-        this.blocks = new LinkBlockRecorder(
+        this.timer = new BridgeTimer(loop);
+        this.blocks = new BridgeBlockRecorder(
                 engine.environment().broker().blockingEpisodes(loop),
                 new Subject(config.virtualHost(), entry.policy().mode().kind(), entry.name()));
     }
 
-    LinkConfig config() {
+    BridgeConfig config() {
         return config;
     }
 
     @Override
-    public LinkEntry entry() {
+    public BridgeEntry entry() {
         return entry;
     }
 
@@ -92,7 +92,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
                 : new BridgeQueueCreator(entry, loop).run(engine.environment().broker(), config.virtualHost(), user);
     }
 
-    private LinkUrl url() {
+    private BridgeUrl url() {
         return config.peer().urls().get(urlIndex);
     }
 
@@ -108,7 +108,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     public ProtocolEngine onConnected(TransportConnection connected) {
         transport = connected;
         hostname = hostnameFor(dialect);
-        peer = new LinkedPeer(engine, entry, loop, url().toString(), user, this);
+        peer = new BridgedPeer(engine, entry, loop, url().toString(), user, this);
         OutboundLogin login = new OutboundLogin(
                 connected.name() + " " + entry.name(), config.virtualHost(), user, hostname,
                 offered -> engine.environment().sasl().begin(config.peer(), offered, loop));
@@ -125,7 +125,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     }
 
     @Override
-    public boolean onOpened(LinkedPeer opened) {
+    public boolean onOpened(BridgedPeer opened) {
         open = !stopped && hostname.equals(hostnameFor(opened.dialect()));
         if (open) {
             blocks.clear();
@@ -140,7 +140,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     }
 
     @Override
-    public void onClosed(LinkedPeer closed, String cause, boolean refused) {
+    public void onClosed(BridgedPeer closed, String cause, boolean refused) {
         timer.cancel();
         sent += closed.sent();
         received += closed.received();
@@ -165,7 +165,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
         if (stopped) {
             return;
         }
-        state = refused ? LinkState.REFUSED : LinkState.CONNECTING;
+        state = refused ? BridgeState.REFUSED : BridgeState.CONNECTING;
         reason = config.peer().urls().size() == 1 ? cause : url() + ": " + cause;
         blocks.update(state, List.of(url() + ": " + cause));
         if (logged.size() < MAX_LOGGED_REASONS && logged.add(reason)) {
@@ -189,9 +189,9 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     }
 
     @Override
-    public LinkStatus status(String outgoingQueue) {
-        LinkStatus live = open ? peer.status(outgoingQueue) : null;
-        return new LinkStatus(
+    public BridgeStatus status(String outgoingQueue) {
+        BridgeStatus live = open ? peer.status(outgoingQueue) : null;
+        return new BridgeStatus(
                 entry.name(), entry.policy().mode(), config.virtualHost(), true, url().toString(),
                 open ? live.state() : state, open ? live.sinceMillis() : sinceMillis, open ? "" : reason,
                 sent + (open ? live.sent() : 0), received + (open ? live.received() : 0),

@@ -1,9 +1,9 @@
 package io.sluicemq.bridge;
 
-import io.sluicemq.api.link.LinkQueueSpec;
-import io.sluicemq.api.link.LinkState;
-import io.sluicemq.api.link.LinkStatus;
-import io.sluicemq.api.link.QueueDemand;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.bridge.QueueDemand;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
@@ -28,24 +28,24 @@ final class QueueRoute {
     /** How long an unused route and the refusal of a message stay visible. */
     private static final long RETENTION_NANOS = TimeUnit.SECONDS.toNanos(60);
 
-    private final LinkedPeer peer;
+    private final BridgedPeer peer;
     private final String queue;
     private final String remoteAddress;
     private final boolean outgoing;
-    private final LinkQueueSpec linkQueue;
+    private final BridgeQueueSpec linkQueue;
     private final RetryBackoff backoff;
-    private final LinkTimer retry;
-    private final LinkTimer recovery;
-    private final LinkTimer expiry;
+    private final BridgeTimer retry;
+    private final BridgeTimer recovery;
+    private final BridgeTimer expiry;
     /** Links that the peer has attached and that wait for the active one to end. */
     private final ArrayDeque<RouteLink> waiting = new ArrayDeque<>(0);
     private RouteLink link;
     /** Null until the route is first blocked. */
-    private LinkBlockRecorder blocks;
+    private BridgeBlockRecorder blocks;
     /** Null unless this side watches the queue in order to initiate the link. */
     private QueueDemand demand;
     private boolean inDoubt;
-    private LinkState state = LinkState.NO_DEMAND;
+    private BridgeState state = BridgeState.NO_DEMAND;
     private List<String> reasons = List.of();
     private long sinceMillis;
     private String failure;
@@ -55,7 +55,7 @@ final class QueueRoute {
     private long refusedNanos;
     private long messages;
 
-    QueueRoute(LinkedPeer peer, String queue, String remoteAddress, boolean outgoing, LinkQueueSpec linkQueue) {
+    QueueRoute(BridgedPeer peer, String queue, String remoteAddress, boolean outgoing, BridgeQueueSpec linkQueue) {
         this.linkQueue = linkQueue;
         this.peer = peer;
         this.queue = queue;
@@ -63,13 +63,13 @@ final class QueueRoute {
         this.outgoing = outgoing;
         this.backoff =
                 new RetryBackoff(peer.entry().maxRetryInterval(), peer.environment().jitterSeed() + queue.hashCode());
-        this.retry = new LinkTimer(peer.loop());
-        this.recovery = new LinkTimer(peer.loop());
-        this.expiry = new LinkTimer(peer.loop());
+        this.retry = new BridgeTimer(peer.loop());
+        this.recovery = new BridgeTimer(peer.loop());
+        this.expiry = new BridgeTimer(peer.loop());
         this.sinceMillis = peer.loop().currentTimeMillis();
     }
 
-    LinkedPeer peer() {
+    BridgedPeer peer() {
         return peer;
     }
 
@@ -90,7 +90,7 @@ final class QueueRoute {
     }
 
     /** Returns the topics or replies that the route carries; null for an ordinary queue. */
-    LinkQueueSpec linkQueue() {
+    BridgeQueueSpec linkQueue() {
         return linkQueue;
     }
 
@@ -178,7 +178,7 @@ final class QueueRoute {
             if (demand != null) {
                 recover();
             }
-            setState(LinkState.NO_DEMAND, List.of());
+            setState(BridgeState.NO_DEMAND, List.of());
             if (demand == null && failure == null && !queueExists()) {
                 remove();
             } else if (demand == null) {
@@ -202,7 +202,7 @@ final class QueueRoute {
             retry.start(backoff.nextNanos(), this::update);
             return null;
         }
-        setState(LinkState.CONNECTING, List.of("waiting for the peer to attach the link"));
+        setState(BridgeState.CONNECTING, List.of("waiting for the peer to attach the link"));
         return outgoing ? new RouteSender(this, RouteSender.Purpose.PUSH) : new RouteReceiver(this, demand);
     }
 
@@ -288,7 +288,7 @@ final class QueueRoute {
         return refusedMessage != null && peer.loop().nanoTime() - refusedNanos < RETENTION_NANOS;
     }
 
-    void setState(LinkState newState, List<String> newReasons) {
+    void setState(BridgeState newState, List<String> newReasons) {
         if (newState != state && failure == null) {
             sinceMillis = peer.loop().currentTimeMillis();
         }
@@ -299,7 +299,7 @@ final class QueueRoute {
 
     /** Attaching is routine, and a refused message does not stop the link, so neither counts as a block. */
     private void recordBlock() {
-        if (failure == null && (!state.isBlocked() || state == LinkState.CONNECTING)) {
+        if (failure == null && (!state.isBlocked() || state == BridgeState.CONNECTING)) {
             if (blocks != null) {
                 blocks.clear();
             }
@@ -307,21 +307,21 @@ final class QueueRoute {
             if (blocks == null) {
                 blocks = peer.newBlockRecorder(queue, outgoing);
             }
-            blocks.update(failure == null ? state : LinkState.REFUSED, failure == null ? reasons : List.of(failure));
+            blocks.update(failure == null ? state : BridgeState.REFUSED, failure == null ? reasons : List.of(failure));
         }
     }
 
-    LinkStatus.Destination status() {
-        LinkState shown = state;
+    BridgeStatus.Destination status() {
+        BridgeState shown = state;
         List<String> causes = reasons;
         if (failure != null) {
-            shown = LinkState.REFUSED;
+            shown = BridgeState.REFUSED;
             causes = List.of(failure);
         } else if (!state.isBlocked() && refusedMessage != null) {
-            shown = hasRefusedRecently() ? LinkState.REFUSED : state;
+            shown = hasRefusedRecently() ? BridgeState.REFUSED : state;
             causes = List.of(refusedMessage);
         }
-        return new LinkStatus.Destination(
+        return new BridgeStatus.Destination(
                 queue, outgoing, shown, sinceMillis, causes, messages, link == null ? 0 : link.credit(),
                 link == null ? 0 : link.unsettled(), 0);
     }

@@ -33,7 +33,7 @@ abstract class RouteLink {
     static final Symbol QUEUE_CAPABILITY = Symbol.valueOf("queue");
 
     final QueueRoute route;
-    final LinkedPeer peer;
+    final BridgedPeer peer;
     final Loop loop;
     private final Runnable evaluation = this::runEvaluation;
     private boolean scheduled;

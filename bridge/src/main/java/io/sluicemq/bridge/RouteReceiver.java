@@ -2,12 +2,12 @@ package io.sluicemq.bridge;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.link.DemandSource;
-import io.sluicemq.api.link.InboundStream;
-import io.sluicemq.api.link.LinkInterest;
-import io.sluicemq.api.link.LinkOperations;
-import io.sluicemq.api.link.LinkState;
-import io.sluicemq.api.link.QueueDemand;
+import io.sluicemq.api.bridge.BridgeInterest;
+import io.sluicemq.api.bridge.BridgeOperations;
+import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.bridge.DemandSource;
+import io.sluicemq.api.bridge.InboundStream;
+import io.sluicemq.api.bridge.QueueDemand;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -58,13 +58,13 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     private final List<DemandSource> sources;
     private final ExcessCapacityRule capacity;
     private final WithheldCreditReporter reporter;
-    private final LinkTimer linger = new LinkTimer(loop);
-    private final LinkTimer quiet = new LinkTimer(loop);
-    private final LinkTimer decay = new LinkTimer(loop);
+    private final BridgeTimer linger = new BridgeTimer(loop);
+    private final BridgeTimer quiet = new BridgeTimer(loop);
+    private final BridgeTimer decay = new BridgeTimer(loop);
     private PeerReceiver link;
     private Attach remote;
     private InboundStream stream;
-    private LinkOperations.Watch interestWatch;
+    private BridgeOperations.Watch interestWatch;
 
     /** The part of the interests to add to the flow frame that is being sent, or null. */
     private LinkProperties interestPart;
@@ -185,7 +185,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         return selector != null && new LinkProperties(remote.getSource().getFilter()).map().isEmpty();
     }
 
-    private void sendInterests(List<LinkInterest> interests) {
+    private void sendInterests(List<BridgeInterest> interests) {
         for (LinkProperties part : InterestCodec.encode(interests)) {
             interestPart = part;
             link.sendFlow();
@@ -262,17 +262,17 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         return ExcessCapacityRule.creditChange((int) Math.min(target, window), ready, storing, credit);
     }
 
-    private LinkState state() {
+    private BridgeState state() {
         if (!wantsMessages()) {
-            return LinkState.NO_DEMAND;
+            return BridgeState.NO_DEMAND;
         } else if (!route.carriesReplies() && link.producer().parkedMessages() > 0) {
-            return LinkState.NO_ROOM; // a topic's credit reserves no capacity
+            return BridgeState.NO_ROOM; // a topic's credit reserves no capacity
         } else if (link.remainingCredit() > 0) {
-            return LinkState.FLOWING;
+            return BridgeState.FLOWING;
         } else if (!link.blockedOn().isEmpty()) {
-            return LinkState.NO_ROOM;
+            return BridgeState.NO_ROOM;
         }
-        return capacity != null && storing == 0 ? LinkState.NO_CAPACITY : LinkState.FLOWING;
+        return capacity != null && storing == 0 ? BridgeState.NO_CAPACITY : BridgeState.FLOWING;
     }
 
     private void onReportChanged() {

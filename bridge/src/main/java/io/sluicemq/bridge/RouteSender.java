@@ -2,13 +2,13 @@ package io.sluicemq.bridge;
 
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
-import io.sluicemq.api.link.DemandSource;
-import io.sluicemq.api.link.LinkConsumerHandle;
-import io.sluicemq.api.link.LinkConsumerSpec;
-import io.sluicemq.api.link.LinkConsumerTarget;
-import io.sluicemq.api.link.LinkDelivery;
-import io.sluicemq.api.link.LinkInterest;
-import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.bridge.BridgeConsumerHandle;
+import io.sluicemq.api.bridge.BridgeConsumerSpec;
+import io.sluicemq.api.bridge.BridgeConsumerTarget;
+import io.sluicemq.api.bridge.BridgeDelivery;
+import io.sluicemq.api.bridge.BridgeInterest;
+import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.bridge.DemandSource;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
@@ -36,7 +36,7 @@ import org.apache.qpid.protonj2.types.transport.Role;
  * brokers the sender ends the link, because only it knows when nothing is in flight.
  */
 @LoopOwned
-final class RouteSender extends RouteLink implements PeerSender.Handler, LinkConsumerTarget {
+final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeConsumerTarget {
 
     /** The allowance for the sections that are added to a message for another product. */
     private static final int ENCODING_BYTES = 1024;
@@ -67,13 +67,13 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
     private final InterestCodec interestCodec;
 
     /** The peer's latest interests, until they are passed to the broker. */
-    private List<LinkInterest> interests;
+    private List<BridgeInterest> interests;
 
     private boolean declared;
     private List<Settlement> settlements = new ArrayList<>(0);
     private PeerSender link;
     private Attach remote;
-    private LinkConsumerHandle consumer;
+    private BridgeConsumerHandle consumer;
     private boolean attachRequested;
     private boolean started;
     private boolean resolved;
@@ -83,7 +83,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
     private boolean peerMayReject;
     private long mark = NO_MARK;
     private boolean hasDemand;
-    private LinkState remoteState;
+    private BridgeState remoteState;
     private List<String> remoteReasons = List.of();
     private List<String> flowingReasons = List.of();
     private long dispatched;
@@ -158,7 +158,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
     }
 
     private void updateLinkQueue() {
-        List<LinkInterest> latest = interests;
+        List<BridgeInterest> latest = interests;
         interests = null;
         peer.operations().updateQueue(route.linkQueue(), latest, request(done -> declared = true));
     }
@@ -174,7 +174,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
             return;
         }
         hasDemand = !sources.isEmpty();
-        LinkConsumerSpec spec = new LinkConsumerSpec(
+        BridgeConsumerSpec spec = new BridgeConsumerSpec(
                 route.queue(), peer.entry().key(), peer.node(), sources, peer.entry().policy().maxHops(),
                 filter, maxMessageBytes(), numbered);
         peer.operations().subscribe(spec, this, request(handle -> consumer = handle));
@@ -211,11 +211,11 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
         LinkProperties properties = new LinkProperties(flow.getProperties());
         try {
             mark = properties.number(LinkProperties.MARK, 0, Long.MAX_VALUE);
-            if (interestCodec != null && interestCodec.decode(properties) instanceof List<LinkInterest> complete) {
+            if (interestCodec != null && interestCodec.decode(properties) instanceof List<BridgeInterest> complete) {
                 interests = complete;
             }
             String state = properties.text(LinkProperties.STATE);
-            remoteState = state == null ? null : LinkState.valueOf(state);
+            remoteState = state == null ? null : BridgeState.valueOf(state);
         } catch (IllegalArgumentException e) {
             fail(new ErrorCondition(AmqpError.INVALID_FIELD, "invalid flow frame: " + e.getMessage()));
             return;
@@ -247,13 +247,13 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
     private void reportState() {
         route.onEstablished();
         if (purpose == Purpose.PULL && !hasDemand) {
-            route.setState(LinkState.NO_DEMAND, List.of());
+            route.setState(BridgeState.NO_DEMAND, List.of());
         } else if (remoteState != null) {
             route.setState(remoteState, remoteReasons);
         } else if (peer.isForeign() && credit() == 0 && unsettled() == 0) {
-            route.setState(LinkState.NO_ROOM, List.of("the peer grants no credit"));
+            route.setState(BridgeState.NO_ROOM, List.of("the peer grants no credit"));
         } else {
-            route.setState(LinkState.FLOWING, flowingReasons);
+            route.setState(BridgeState.FLOWING, flowingReasons);
         }
     }
 
@@ -290,13 +290,13 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
     /** A positive tag is a sequence number. */
     @Override
     public long tag(Delivery delivery) {
-        long number = ((LinkDelivery) delivery).number();
+        long number = ((BridgeDelivery) delivery).number();
         return number > 0 ? number : --tags;
     }
 
     @Override
     public void encode(Delivery delivery, Amqp10MessageEncoder encoder) {
-        List<String> path = ((LinkDelivery) delivery).path();
+        List<String> path = ((BridgeDelivery) delivery).path();
         long now = loop.currentTimeMillis();
         if (peer.isForeign()) {
             ForeignMessageCodec.encode(delivery, path, peer.dialect().acceptsOtherUserIds(), now, encoder);
@@ -313,7 +313,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
             settleLater(delivery, Outcome.ACCEPTED);
         } else if (cause != null && MESSAGE_ERRORS.contains(cause.getCondition())) {
             route.onMessageRefused(describe(cause));
-            ((LinkDelivery) delivery).setRefusal(describe(cause));
+            ((BridgeDelivery) delivery).setRefusal(describe(cause));
             settleLater(delivery, Outcome.REJECTED);
         } else {
             if (cause != null) {
@@ -330,7 +330,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, LinkCon
     /** A numbered delivery is unsent only when the link ends, and then becomes in doubt with the others. */
     @Override
     public void onUnsent(Delivery delivery) {
-        if (((LinkDelivery) delivery).number() == 0) {
+        if (((BridgeDelivery) delivery).number() == 0) {
             settleLater(delivery, Outcome.RELEASED);
         }
     }

@@ -1,18 +1,18 @@
 package io.sluicemq.bridge;
 
-import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.base.Loop;
 import java.util.concurrent.CompletableFuture;
 
 /** A configured entry, or one that a connected peer runs here. Call {@link #status} and {@link #stop} on its loop. */
 interface RunningEntry {
 
-    LinkEntry entry();
+    BridgeEntry entry();
 
     Loop loop();
 
     /** @param outgoingQueue the only route to include; null for all routes */
-    LinkStatus status(String outgoingQueue);
+    BridgeStatus status(String outgoingQueue);
 
     /** Waits briefly for deliveries to be settled, then closes the connection. Idempotent. */
     CompletableFuture<Void> stop();

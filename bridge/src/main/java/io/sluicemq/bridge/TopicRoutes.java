@@ -1,8 +1,8 @@
 package io.sluicemq.bridge;
 
-import io.sluicemq.api.link.DemandSource;
-import io.sluicemq.api.link.LinkQueueSpec;
-import io.sluicemq.api.link.QueueDemand;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.bridge.DemandSource;
+import io.sluicemq.api.bridge.QueueDemand;
 import io.sluicemq.base.LoopOwned;
 import java.util.HashMap;
 import java.util.List;
@@ -23,24 +23,24 @@ final class TopicRoutes {
     /** The target address of the link for replies. It has an empty word, so it is not a valid pattern. */
     private static final String REPLIES = ".replies";
 
-    private final LinkedPeer peer;
+    private final BridgedPeer peer;
 
     /** The incoming topic and reply routes that the peer is allowed to use, by target address. */
-    private final Map<String, LinkQueueSpec> incoming = new HashMap<>();
+    private final Map<String, BridgeQueueSpec> incoming = new HashMap<>();
 
-    TopicRoutes(LinkedPeer peer) {
+    TopicRoutes(BridgedPeer peer) {
         this.peer = peer;
     }
 
     void start() {
-        LinkEntry entry = peer.entry();
-        LinkedTopics names = new LinkedTopics(entry);
+        BridgeEntry entry = peer.entry();
+        BridgedTopics names = new BridgedTopics(entry);
         if (!peer.isForeign()) {
-            LinkQueueSpec replies = names.replies(peer.node(), peer.newLinkName() + peer.session());
+            BridgeQueueSpec replies = names.replies(peer.node(), peer.newLinkName() + peer.session());
             incoming.put(REPLIES, replies);
             peer.route(replies, REPLIES, true).setDemand(demand(false));
         }
-        for (LinkQueueSpec topics : names.topics(peer.node())) {
+        for (BridgeQueueSpec topics : names.topics(peer.node())) {
             String address = peer.dialect().topicAddress(topics.pattern());
             if (entry.transfers(true)) {
                 peer.route(topics, address, true).setDemand(demand(false));
@@ -62,7 +62,7 @@ final class TopicRoutes {
         String virtualHost = peer.session().virtualHost();
         String link = peer.entry().key();
         peer.environment().broker().retireLinkQueues(peer.loop(), (host, queue) -> host.equals(virtualHost)
-                && link.equals(LinkQueueSpec.linkOf(queue))
+                && link.equals(BridgeQueueSpec.linkOf(queue))
                 && obsolete.test(queue.name()));
     }
 
@@ -71,12 +71,12 @@ final class TopicRoutes {
     }
 
     /** Returns what the peer's sending link carries, or null if it comes from an ordinary queue. */
-    LinkQueueSpec incoming(String source, String target) {
-        return source.startsWith(LinkQueueSpec.PREFIX) ? incoming.get(target) : null;
+    BridgeQueueSpec incoming(String source, String target) {
+        return source.startsWith(BridgeQueueSpec.PREFIX) ? incoming.get(target) : null;
     }
 
     /** Returns the name under which operators see a route. An incoming one has no local queue. */
-    static String routeName(LinkQueueSpec spec, boolean outgoing) {
+    static String routeName(BridgeQueueSpec spec, boolean outgoing) {
         if (outgoing) {
             return spec.queue();
         }

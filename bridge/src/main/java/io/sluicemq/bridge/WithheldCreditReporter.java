@@ -1,6 +1,6 @@
 package io.sluicemq.bridge;
 
-import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.base.LoopOwned;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -22,41 +22,41 @@ final class WithheldCreditReporter {
     private static final long NANOS_PER_ROUTE = TimeUnit.MILLISECONDS.toNanos(10);
 
     private final QueueRoute route;
-    private final LinkedPeer peer;
-    private final Supplier<LinkState> state;
+    private final BridgedPeer peer;
+    private final Supplier<BridgeState> state;
     private final Supplier<String> blockedOn;
     private final Runnable onChanged;
-    private final LinkTimer timer;
-    private LinkState reported = LinkState.FLOWING;
+    private final BridgeTimer timer;
+    private BridgeState reported = BridgeState.FLOWING;
     private List<String> reasons = List.of();
     private boolean describing;
     private boolean closed;
 
     WithheldCreditReporter(
-            QueueRoute route, Supplier<LinkState> state, Supplier<String> blockedOn, Runnable onChanged) {
+            QueueRoute route, Supplier<BridgeState> state, Supplier<String> blockedOn, Runnable onChanged) {
         this.route = route;
         this.peer = route.peer();
         this.state = state;
         this.blockedOn = blockedOn;
         this.onChanged = onChanged;
-        this.timer = new LinkTimer(peer.loop());
+        this.timer = new BridgeTimer(peer.loop());
     }
 
     void update() {
-        LinkState now = state.get();
-        if (now == LinkState.NO_DEMAND || reported == LinkState.NO_DEMAND) {
-            report(now == LinkState.NO_DEMAND ? now : LinkState.FLOWING, List.of());
+        BridgeState now = state.get();
+        if (now == BridgeState.NO_DEMAND || reported == BridgeState.NO_DEMAND) {
+            report(now == BridgeState.NO_DEMAND ? now : BridgeState.FLOWING, List.of());
         }
         route.setState(reported, reasons);
-        if (!describing && (now != reported || now == LinkState.NO_ROOM)) {
+        if (!describing && (now != reported || now == BridgeState.NO_ROOM)) {
             long refresh = Math.max(REFRESH_NANOS, peer.fullRoutes() * NANOS_PER_ROUTE);
-            timer.start(reported == LinkState.FLOWING ? FIRST_NANOS : refresh, this::sample);
+            timer.start(reported == BridgeState.FLOWING ? FIRST_NANOS : refresh, this::sample);
         }
     }
 
     private void sample() {
-        LinkState now = state.get();
-        if (now != LinkState.NO_ROOM) {
+        BridgeState now = state.get();
+        if (now != BridgeState.NO_ROOM) {
             report(now, List.of());
             update();
             return;
@@ -72,9 +72,9 @@ final class WithheldCreditReporter {
         }));
     }
 
-    private void report(LinkState newState, List<String> newReasons) {
+    private void report(BridgeState newState, List<String> newReasons) {
         if (newState != reported || !newReasons.equals(reasons)) {
-            peer.addFullRoutes((newState == LinkState.NO_ROOM ? 1 : 0) - (reported == LinkState.NO_ROOM ? 1 : 0));
+            peer.addFullRoutes((newState == BridgeState.NO_ROOM ? 1 : 0) - (reported == BridgeState.NO_ROOM ? 1 : 0));
             reported = newState;
             reasons = newReasons;
             onChanged.run();
@@ -82,7 +82,7 @@ final class WithheldCreditReporter {
     }
 
     void write(LinkProperties flow) {
-        if (reported != LinkState.FLOWING) {
+        if (reported != BridgeState.FLOWING) {
             List<String> sent = reasons;
             while (!LinkProperties.fits(String.join(",", sent), peer.connection().maxFrameBytes())) {
                 sent = sent.subList(0, sent.size() - 1);
@@ -94,6 +94,6 @@ final class WithheldCreditReporter {
     void close() {
         closed = true;
         timer.cancel();
-        report(LinkState.FLOWING, List.of());
+        report(BridgeState.FLOWING, List.of());
     }
 }

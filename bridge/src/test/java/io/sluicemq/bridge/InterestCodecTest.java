@@ -3,7 +3,7 @@ package io.sluicemq.bridge;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.api.link.LinkInterest;
+import io.sluicemq.api.bridge.BridgeInterest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -18,9 +18,9 @@ class InterestCodecTest {
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 200})
     void shouldReportASetOnlyWhenItIsComplete(int size) {
-        List<LinkInterest> all = new ArrayList<>();
+        List<BridgeInterest> all = new ArrayList<>();
         for (int i = 0; i < size; i++) {
-            all.add(new LinkInterest("", "%2C,".repeat(i % 5), i % 2 == 0, List.of("a:/", "b:," + i)));
+            all.add(new BridgeInterest("", "%2C,".repeat(i % 5), i % 2 == 0, List.of("a:/", "b:," + i)));
         }
 
         assertThat(InterestCodec.encode(all).stream().map(codec::decode).filter(Objects::nonNull)).containsExactly(all);

@@ -15,7 +15,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /** Combines the local state with the peers' latest reports, without blocking. */
-record ClusterStatusView(LocalMember local, PeerMonitor monitor, LeadershipController leadership) {
+record ClusterStatusView(LocalMember local, NodeMonitor monitor, LeadershipController leadership) {
 
     ClusterStatus status(ClusterOptions options) {
         NodeReport self = local.report();

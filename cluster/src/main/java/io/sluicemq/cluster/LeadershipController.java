@@ -3,7 +3,7 @@ package io.sluicemq.cluster;
 import io.sluicemq.api.admin.ClusterStatus;
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.cluster.net.PeerPayload;
+import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.raft.RaftMember;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.store.replica.ConsensusLog;
@@ -33,7 +33,7 @@ final class LeadershipController {
     private static final long RESERVED_BYTES = 256 << 20;
 
     private final LocalMember local;
-    private final PeerMonitor monitor;
+    private final NodeMonitor monitor;
     private final ClusterListener listener;
     private final Duration electionTimeout;
     private final Runnable wakeUp;
@@ -50,7 +50,7 @@ final class LeadershipController {
 
     LeadershipController(
             LocalMember local,
-            PeerMonitor monitor,
+            NodeMonitor monitor,
             ClusterListener listener,
             Duration electionTimeout,
             Runnable wakeUp) {
@@ -141,7 +141,7 @@ final class LeadershipController {
         try {
             transfer(raft, successor(raft).orElse(null), reason);
         } catch (IOException e) {
-            LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, "Transferring leadership failed: {}", PeerPayload.describe(e));
+            LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, "Transferring leadership failed: {}", NodePayload.describe(e));
         }
     }
 

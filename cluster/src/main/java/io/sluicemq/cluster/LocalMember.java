@@ -3,9 +3,9 @@ package io.sluicemq.cluster;
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
-import io.sluicemq.cluster.net.PeerNetwork;
-import io.sluicemq.cluster.net.PeerPayload;
-import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodePayload;
+import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.raft.RaftEvents;
 import io.sluicemq.cluster.raft.RaftMember;
 import io.sluicemq.cluster.storage.CorruptMemberException;
@@ -55,7 +55,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
 
     private final Supplier<ClusterOptions> options;
     private final MemberFiles files;
-    private final PeerNetwork network;
+    private final NodeNetwork network;
     private final ClusterListener listener;
     private final Runnable roleChanged;
     private final AtomicBoolean markerAdvanced = new AtomicBoolean();
@@ -73,7 +73,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
     private volatile long usableBytes;
     private volatile boolean hasJournal;
 
-    LocalMember(Supplier<ClusterOptions> options, PeerNetwork network, ClusterListener listener, Runnable roleChanged) {
+    LocalMember(Supplier<ClusterOptions> options, NodeNetwork network, ClusterListener listener, Runnable roleChanged) {
         this.options = options;
         this.files = new MemberFiles(options.get().data());
         this.network = network;
@@ -257,7 +257,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
     }
 
     /** Acts on failures, removal and the need for a snapshot, and purges the log. Called periodically. */
-    synchronized void maintain(PeerMonitor monitor) {
+    synchronized void maintain(NodeMonitor monitor) {
         usableBytes = files.data().toFile().getUsableSpace();
         RaftMember server = raft;
         MemberIdentity member = identity;
@@ -306,7 +306,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                 && !peer.memberIds().contains(self.memberId());
     }
 
-    private void purge(RaftMember server, MemberIdentity member, PeerMonitor monitor) throws IOException {
+    private void purge(RaftMember server, MemberIdentity member, NodeMonitor monitor) throws IOException {
         NodeReport self = report();
         long needed = Long.MAX_VALUE;
         for (String node : monitor.peers()) {
@@ -371,13 +371,13 @@ final class LocalMember implements RaftEvents, ReplicaListener {
     }
 
     /** Serves the consensus port. */
-    byte[] handle(PeerRequest type, byte[] payload) throws IOException {
+    byte[] handle(NodeRequest type, byte[] payload) throws IOException {
         RaftMember server = raft();
         if (server != null) {
             return server.handle(type, payload);
         }
-        if (type == PeerRequest.CATCH_UP && phase == Phase.COPYING) {
-            return PeerPayload.encode(out -> out.writeLong(-1));
+        if (type == NodeRequest.CATCH_UP && phase == Phase.COPYING) {
+            return NodePayload.encode(out -> out.writeLong(-1));
         }
         throw new IOException(report().problem());
     }

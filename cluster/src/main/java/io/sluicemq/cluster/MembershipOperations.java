@@ -5,9 +5,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.cluster.net.PeerNetwork;
-import io.sluicemq.cluster.net.PeerPayload;
-import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodePayload;
+import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.raft.RaftMember;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import java.io.DataInputStream;
@@ -45,8 +45,8 @@ final class MembershipOperations {
     private final String self;
     private final Duration electionWait;
     private final LocalMember local;
-    private final PeerNetwork network;
-    private final PeerMonitor monitor;
+    private final NodeNetwork network;
+    private final NodeMonitor monitor;
     private final LeadershipController leadership;
     private final StateChangeSignal changes;
     private final ReentrantLock lock = new ReentrantLock();
@@ -55,8 +55,8 @@ final class MembershipOperations {
     MembershipOperations(
             ClusterOptions options,
             LocalMember local,
-            PeerNetwork network,
-            PeerMonitor monitor,
+            NodeNetwork network,
+            NodeMonitor monitor,
             LeadershipController leadership,
             StateChangeSignal changes) {
         this.self = options.node();
@@ -73,7 +73,7 @@ final class MembershipOperations {
         try {
             local.found(() -> monitor.peers().stream().filter(this::awaitsJoining).forEach(joiners::add));
         } catch (IOException e) {
-            throw new IllegalStateException("cannot create the cluster: " + PeerPayload.describe(e), e);
+            throw new IllegalStateException("cannot create the cluster: " + NodePayload.describe(e), e);
         }
         LogEvent.CLUSTER_MEMBERSHIP_CHANGED.log(LOG, "Created cluster {}", local.report().clusterId());
         changes.await(this::knowsLeader, electionWait.multipliedBy(6), "the new cluster has not elected a leader");
@@ -120,7 +120,7 @@ final class MembershipOperations {
             }
         } catch (IOException e) {
             throw new ClusterUnavailableException(
-                    "the outcome is unknown; check 'sluicemq cluster status': " + PeerPayload.describe(e), e);
+                    "the outcome is unknown; check 'sluicemq cluster status': " + NodePayload.describe(e), e);
         }
     }
 
@@ -142,7 +142,7 @@ final class MembershipOperations {
     }
 
     private void forward(String leader, Operation operation, String node) throws IOException {
-        DataInputStream in = PeerPayload.decode(network.call(leader, PeerRequest.ADMIN, PeerPayload.encode(out -> {
+        DataInputStream in = NodePayload.decode(network.call(leader, NodeRequest.ADMIN, NodePayload.encode(out -> {
             out.writeUTF(operation.name());
             out.writeUTF(node);
         })));
@@ -156,21 +156,21 @@ final class MembershipOperations {
 
     /** Serves a forwarded operation. */
     byte[] handle(byte[] request) throws IOException {
-        DataInputStream in = PeerPayload.decode(request);
+        DataInputStream in = NodePayload.decode(request);
         try {
             execute(Operation.valueOf(in.readUTF()), in.readUTF());
             return response(Outcome.DONE, "");
         } catch (IllegalArgumentException e) {
-            return response(Outcome.UNKNOWN_NODE, PeerPayload.describe(e));
+            return response(Outcome.UNKNOWN_NODE, NodePayload.describe(e));
         } catch (IllegalStateException e) {
-            return response(Outcome.REJECTED, PeerPayload.describe(e));
+            return response(Outcome.REJECTED, NodePayload.describe(e));
         } catch (ClusterUnavailableException e) {
-            return response(Outcome.UNAVAILABLE, PeerPayload.describe(e));
+            return response(Outcome.UNAVAILABLE, NodePayload.describe(e));
         }
     }
 
     private static byte[] response(Outcome outcome, String message) throws IOException {
-        return PeerPayload.encode(out -> {
+        return NodePayload.encode(out -> {
             out.writeUTF(outcome.name());
             out.writeUTF(message);
         });
@@ -231,7 +231,7 @@ final class MembershipOperations {
 
     /** Returns the node's new member ID. Once the copy has begun, the node asks any leader to complete its join. */
     private String copyTo(String node) throws IOException {
-        return new String(network.call(node, PeerRequest.JOIN, local.report().encode()), UTF_8);
+        return new String(network.call(node, NodeRequest.JOIN, local.report().encode()), UTF_8);
     }
 
     private void admit(RaftMember raft, String node, String id) throws IOException {
@@ -317,7 +317,7 @@ final class MembershipOperations {
             leadership.transfer(raft, id, "an operator requested a transfer to node " + target);
         } catch (IOException e) {
             // The election may still succeed. Ratis also lets the timer of an earlier transfer fail this one.
-            changes.await(() -> target.equals(raft.leader()), electionWait, PeerPayload.describe(e));
+            changes.await(() -> target.equals(raft.leader()), electionWait, NodePayload.describe(e));
         }
     }
 

@@ -1,7 +1,7 @@
 package io.sluicemq.cluster;
 
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
-import io.sluicemq.cluster.net.PeerPayload;
+import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.storage.MemberGenerations;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import java.io.DataInputStream;
@@ -55,7 +55,7 @@ record NodeReport(
     }
 
     byte[] encode() throws IOException {
-        return PeerPayload.encode(out -> {
+        return NodePayload.encode(out -> {
             out.writeUTF(state.name());
             out.writeUTF(problem);
             out.writeUTF(clusterId);
@@ -75,7 +75,7 @@ record NodeReport(
 
     /** Ignores trailing bytes, so that a later version can add fields. */
     static NodeReport decode(byte[] payload) throws IOException {
-        DataInputStream in = PeerPayload.decode(payload);
+        DataInputStream in = NodePayload.decode(payload);
         try {
             return new NodeReport(
                     NodeState.valueOf(in.readUTF()),

@@ -8,8 +8,8 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.cluster.ClusterOptions.MutualTls;
 import io.sluicemq.cluster.ClusterOptions.NodeAddress;
 import io.sluicemq.cluster.net.NodeConnection;
-import io.sluicemq.cluster.net.PeerNetwork;
-import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.store.replica.Replica;
 import java.io.IOException;
 import java.net.ProtocolException;
@@ -39,9 +39,9 @@ public final class RatisCluster implements Cluster {
     private static final long TICK_MILLIS = 100;
 
     private final ClusterListener listener;
-    private final PeerNetwork network;
+    private final NodeNetwork network;
     private final LocalMember local;
-    private final PeerMonitor monitor;
+    private final NodeMonitor monitor;
     private final LeadershipController leadership;
     private final MembershipOperations operations;
     /** Does no disk I/O, so that it can react to a stalled disk. */
@@ -55,9 +55,9 @@ public final class RatisCluster implements Cluster {
     private RatisCluster(ClusterOptions initial, ClusterListener listener) {
         this.options = initial;
         this.listener = listener;
-        this.network = new PeerNetwork(initial.node(), initial.electionTimeout().plusSeconds(2));
+        this.network = new NodeNetwork(initial.node(), initial.electionTimeout().plusSeconds(2));
         this.local = new LocalMember(() -> options, network, listener, this::onRoleChanged);
-        this.monitor = new PeerMonitor(initial.node(), network, local::report, changes::signal);
+        this.monitor = new NodeMonitor(initial.node(), network, local::report, changes::signal);
         this.leadership = new LeadershipController(local, monitor, listener, initial.electionTimeout(), this::wakeUp);
         this.operations = new MembershipOperations(initial, local, network, monitor, leadership, changes);
     }
@@ -122,7 +122,7 @@ public final class RatisCluster implements Cluster {
         }
     }
 
-    private byte[] handle(PeerRequest type, byte[] payload) throws IOException {
+    private byte[] handle(NodeRequest type, byte[] payload) throws IOException {
         return switch (type) {
             case STATUS -> local.report().encode();
             case JOIN -> local.join(NodeReport.decode(payload)).getBytes(UTF_8);
@@ -148,8 +148,8 @@ public final class RatisCluster implements Cluster {
             return listener.onRequest(request);
         }
         long deadline = System.nanoTime() + timeout.toNanos();
-        try (NodeConnection connection = network.connect(leader, PeerRequest.APPLICATION)) {
-            return connection.call(PeerRequest.APPLICATION, request.length, out -> out.write(request), () -> {
+        try (NodeConnection connection = network.connect(leader, NodeRequest.APPLICATION)) {
+            return connection.call(NodeRequest.APPLICATION, request.length, out -> out.write(request), () -> {
                 if (!leader.equals(status().leader())) {
                     throw new IOException("node " + leader + " is no longer the leader");
                 }
@@ -216,10 +216,10 @@ public final class RatisCluster implements Cluster {
 
     @Override
     public synchronized void reload(ClusterOptions changed) {
-        Map<String, PeerNetwork.Route> routes = new HashMap<>();
+        Map<String, NodeNetwork.Route> routes = new HashMap<>();
         changed.nodes()
                 .forEach((node, address) -> routes.put(
-                        node, new PeerNetwork.Route(address.host(), address.port(), address.transferPort())));
+                        node, new NodeNetwork.Route(address.host(), address.port(), address.transferPort())));
         MutualTls tls = changed.tls();
         network.configure(routes, tls == null ? null : context(tls));
         options = changed;

@@ -3,10 +3,10 @@ package io.sluicemq.cluster;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.cluster.net.NodeConnection;
-import io.sluicemq.cluster.net.PeerHandler;
-import io.sluicemq.cluster.net.PeerNetwork;
-import io.sluicemq.cluster.net.PeerPayload;
-import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.net.NodeHandler;
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodePayload;
+import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.raft.RaftMember;
 import io.sluicemq.cluster.storage.StoredMembership;
 import io.sluicemq.store.replica.SnapshotSource;
@@ -30,11 +30,11 @@ final class RemoteSnapshot implements SnapshotSource {
     private final byte[] marker;
     private long nextReadNanos = System.nanoTime();
 
-    RemoteSnapshot(PeerNetwork network, String node, UUID clusterId, LongSupplier bytesPerSecond) throws IOException {
-        this.connection = network.connect(node, PeerRequest.OPEN_SNAPSHOT);
+    RemoteSnapshot(NodeNetwork network, String node, UUID clusterId, LongSupplier bytesPerSecond) throws IOException {
+        this.connection = network.connect(node, NodeRequest.OPEN_SNAPSHOT);
         this.bytesPerSecond = bytesPerSecond;
         byte[] request = clusterId.toString().getBytes(UTF_8);
-        DataInputStream in = PeerPayload.decode(connection.call(PeerRequest.OPEN_SNAPSHOT, request));
+        DataInputStream in = NodePayload.decode(connection.call(NodeRequest.OPEN_SNAPSHOT, request));
         this.membership = StoredMembership.decode(in.readNBytes(in.readInt()));
         this.marker = in.readAllBytes();
     }
@@ -57,7 +57,7 @@ final class RemoteSnapshot implements SnapshotSource {
             // At a low rate, small reads keep the connection from becoming idle.
             int count = rate == 0 ? result.remaining() : Math.clamp(rate / 10, 1, result.remaining());
             throttle(rate == 0 ? 0 : TimeUnit.SECONDS.toNanos(count) / rate);
-            result.put(connection.call(PeerRequest.READ_SNAPSHOT, PeerPayload.encode(out -> {
+            result.put(connection.call(NodeRequest.READ_SNAPSHOT, NodePayload.encode(out -> {
                 out.writeLong(fileId);
                 out.writeLong(offset + result.position());
                 out.writeInt(count);
@@ -82,22 +82,22 @@ final class RemoteSnapshot implements SnapshotSource {
     }
 
     /** Serves the snapshot requests of one connection and passes other requests on. */
-    static final class Sender implements PeerHandler {
+    static final class Sender implements NodeHandler {
         private final LocalMember local;
-        private final PeerHandler next;
+        private final NodeHandler next;
         private @Nullable SnapshotSource snapshot;
 
-        Sender(LocalMember local, PeerHandler next) {
+        Sender(LocalMember local, NodeHandler next) {
             this.local = local;
             this.next = next;
         }
 
         @Override
-        public byte[] handle(PeerRequest type, byte[] payload) throws IOException {
+        public byte[] handle(NodeRequest type, byte[] payload) throws IOException {
             return switch (type) {
                 case OPEN_SNAPSHOT -> open(new String(payload, UTF_8));
                 case READ_SNAPSHOT -> {
-                    DataInputStream in = PeerPayload.decode(payload);
+                    DataInputStream in = NodePayload.decode(payload);
                     yield read(in.readLong(), in.readLong(), in.readInt());
                 }
                 default -> next.handle(type, payload);
@@ -119,7 +119,7 @@ final class RemoteSnapshot implements SnapshotSource {
             } while (!before.equals(raft.membership()));
             byte[] members = before.encode();
             byte[] encodedMarker = opened.marker();
-            return PeerPayload.encode(out -> {
+            return NodePayload.encode(out -> {
                 out.writeInt(members.length);
                 out.write(members);
                 out.write(encodedMarker);

@@ -7,9 +7,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.cluster.ClusterOptions.MutualTls;
-import io.sluicemq.cluster.net.PeerNetwork;
-import io.sluicemq.cluster.net.PeerPayload;
-import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodePayload;
+import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.storage.DirectoryOrigin;
 import io.sluicemq.cluster.storage.MemberFiles;
 import io.sluicemq.cluster.storage.MemberIdentity;
@@ -426,7 +426,7 @@ class RatisClusterIT {
         a.start();
         for (int length : new int[] {-1, Integer.MAX_VALUE}) {
             try (var socket = new Socket("127.0.0.1", a.address.port())) {
-                socket.getOutputStream().write(PeerPayload.encode(out -> {
+                socket.getOutputStream().write(NodePayload.encode(out -> {
                     out.writeBytes("SMQ\1");
                     out.writeUTF("a");
                     out.writeByte(0);
@@ -455,9 +455,9 @@ class RatisClusterIT {
                 .setReplyId(ByteString.copyFromUtf8(addressee.memberId()))
                 .setRaftGroupId(ProtoUtils.toRaftGroupIdProtoBuilder(RaftGroupId.valueOf(addressee.clusterId())));
         var request = RequestVoteRequestProto.newBuilder().setServerRequest(header).setPreVote(true);
-        try (var network = new PeerNetwork("c", Duration.ofSeconds(30))) {
-            network.configure(Map.of(node.name, new PeerNetwork.Route("127.0.0.1", node.address.port(), 1)), null);
-            return network.call(node.name, PeerRequest.REQUEST_VOTE, request.build().toByteArray());
+        try (var network = new NodeNetwork("c", Duration.ofSeconds(30))) {
+            network.configure(Map.of(node.name, new NodeNetwork.Route("127.0.0.1", node.address.port(), 1)), null);
+            return network.call(node.name, NodeRequest.REQUEST_VOTE, request.build().toByteArray());
         }
     }
 }

@@ -1,16 +1,17 @@
 package io.sluicemq.dist;
 
 import io.sluicemq.base.option.DeprecatedNames;
+import io.sluicemq.bench.BenchCommand;
 import io.sluicemq.cli.HelpRenderer;
 import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.cli.admin.AddressLimitCommand;
+import io.sluicemq.cli.admin.BridgeCommand;
 import io.sluicemq.cli.admin.BrowseCommand;
 import io.sluicemq.cli.admin.CloseConnectionCommand;
 import io.sluicemq.cli.admin.ClusterCommand;
 import io.sluicemq.cli.admin.DeclareCommand;
 import io.sluicemq.cli.admin.DeleteCommand;
 import io.sluicemq.cli.admin.DescribeCommand;
-import io.sluicemq.cli.admin.LinkCommand;
 import io.sluicemq.cli.admin.ListResourcesCommand;
 import io.sluicemq.cli.admin.MoveCommand;
 import io.sluicemq.cli.admin.PauseCommand;
@@ -25,7 +26,6 @@ import io.sluicemq.cli.admin.StatusCommand;
 import io.sluicemq.cli.admin.TopCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.cli.admin.XaCommand;
-import io.sluicemq.bench.BenchCommand;
 import io.sluicemq.server.StandaloneServer;
 import java.io.PrintWriter;
 import java.util.ArrayList;
@@ -152,7 +152,7 @@ public final class Main implements Runnable {
             case "resume" -> new ResumeCommand();
             case "close" -> new CloseConnectionCommand();
             case "limit" -> new AddressLimitCommand();
-            case "link" -> new LinkCommand();
+            case "link" -> new BridgeCommand();
             case "xa" -> new XaCommand();
             case "cluster" -> new CommandLine(new ClusterCommand()).addSubcommand(new ForceRecoverCommand());
             case "reload" -> new ReloadCommand();

@@ -6,7 +6,7 @@ import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.api.auth.Authenticator;
-import io.sluicemq.api.link.LinkAdmin;
+import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.option.HostPort;
@@ -305,10 +305,10 @@ final class BrokerRuntime {
         return users;
     }
 
-    LinkAdmin links() {
+    BridgeAdmin links() {
         return node == null
                 ? serving.links().engine()
-                : EngineProxy.of(LinkAdmin.class, this, each -> each.links().engine());
+                : EngineProxy.of(BridgeAdmin.class, this, each -> each.links().engine());
     }
 
     SharedSettings settings() {

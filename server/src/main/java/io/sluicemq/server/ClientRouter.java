@@ -1,6 +1,6 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.cluster.ClusterOptions;
 import io.sluicemq.protocol.amqp10.Amqp10Provider;
@@ -76,7 +76,7 @@ final class ClientRouter {
         if (address == null) {
             return null;
         }
-        LinkUrl url = new LinkUrl(config.serverTls() != null, address.host(), address.forwardPort());
+        BridgeUrl url = new BridgeUrl(config.serverTls() != null, address.host(), address.forwardPort());
         return new ClientRelay.Leader(leader, url, config.clientTls());
     }
 

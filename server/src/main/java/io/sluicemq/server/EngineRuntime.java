@@ -3,7 +3,7 @@ package io.sluicemq.server;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.api.auth.Authenticator;
-import io.sluicemq.api.link.LinkConfig;
+import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
@@ -66,7 +66,7 @@ final class EngineRuntime {
     private NettyLoopGroup loops;
     private BrokerEngine engine;
     private BrokerAdmin operations;
-    private LinkRuntime links;
+    private BridgeRuntime links;
     private List<Protocol> protocols;
 
     /** Takes ownership of the journal. The caller must call {@link #close} even if {@link #start} fails. */
@@ -101,7 +101,7 @@ final class EngineRuntime {
         engine.topologyMemory().limit(config.limits().topologyMemory());
         engine.connectionMemory().limit(config.limits().connectionMemory());
         operations = engine.operations(ProtocolFactory::toMessage);
-        links = new LinkRuntime(engine, operations, authenticator, loops, factory);
+        links = new BridgeRuntime(engine, operations, authenticator, loops, factory);
         protocols = factory.create(engine, authenticator);
     }
 
@@ -125,7 +125,7 @@ final class EngineRuntime {
         return operations;
     }
 
-    LinkRuntime links() {
+    BridgeRuntime links() {
         return links;
     }
 
@@ -167,7 +167,7 @@ final class EngineRuntime {
     }
 
     /** Waits until changed entries have drained and new ones have started, but not until they are connected. */
-    void applyLinks(List<LinkConfig> configs) {
+    void applyLinks(List<BridgeConfig> configs) {
         await(_ -> links.engine().apply(configs), "applying bridges and federations");
     }
 

@@ -19,7 +19,7 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.blocking.BlockingHistory;
-import io.sluicemq.api.link.LinkAdmin;
+import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserDirectory;
@@ -100,7 +100,7 @@ final class LocalServerAdmin implements ServerAdmin {
     }
 
     @Override
-    public LinkAdmin links() {
+    public BridgeAdmin links() {
         return broker.links();
     }
 

@@ -6,11 +6,11 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.bridge.BridgeEngine;
 import io.sluicemq.protocol.amqp010.Amqp010Provider;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp091.Amqp091Provider;
 import io.sluicemq.protocol.amqp10.Amqp10Provider;
-import io.sluicemq.bridge.BrokerLinkEngine;
 import io.sluicemq.protocol.artemis.CoreProvider;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolProvider;
@@ -33,7 +33,7 @@ final class ProtocolFactory {
     private final ProtocolSettings settings;
 
     /** @param virtualHosts a live, thread-safe view */
-    ProtocolFactory(ServerConfig config, Set<String> virtualHosts, Supplier<BrokerLinkEngine> links) {
+    ProtocolFactory(ServerConfig config, Set<String> virtualHosts, Supplier<BridgeEngine> links) {
         providers = List.of(new Amqp091Provider(), new Amqp10Provider(() -> links.get().protocol()),
                 new Amqp010Provider(), new CoreProvider(), new OpenWireProvider());
         settings = settingsOf(config, virtualHosts);

@@ -1,6 +1,6 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.link.LinkConfig;
+import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
@@ -8,11 +8,11 @@ import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.security.UserAccountsSnapshot;
+import io.sluicemq.server.config.BridgeConfigReader;
 import io.sluicemq.server.config.ClusterConfig;
 import io.sluicemq.server.config.ClusterConfigReader;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.HttpConfigKeys;
-import io.sluicemq.server.config.LinkConfigReader;
 import io.sluicemq.server.config.ListenerConfig;
 import io.sluicemq.server.config.ListenerConfigKeys;
 import io.sluicemq.server.config.RequiredOptionValidator;
@@ -64,7 +64,7 @@ record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride>
     record LoadedConfig(
             ReloadableConfig source, ConfigValues settings, ServerConfig config, Map<String, TlsServerContext> tls,
             UsersFileContents stored,
-            UserAccountsSnapshot users, List<LinkConfig> links, ClusterConfig cluster) {
+            UserAccountsSnapshot users, List<BridgeConfig> links, ClusterConfig cluster) {
 
         /** Null for plain HTTP. */
         TlsServerContext httpTls() {
@@ -94,7 +94,7 @@ record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride>
         ClusterConfig cluster = ClusterConfigReader.read(settings, config, ProductVersion.get());
         UsersFileContents stored = stored(config);
         return new LoadedConfig(this, settings, config, tls(settings, config), stored, users(settings, config, stored),
-                LinkConfigReader.read(settings), cluster);
+                BridgeConfigReader.read(settings), cluster);
     }
 
     /** Returns null if the users file is optional and absent. */

@@ -2,7 +2,7 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
-import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.broker.capacity.AddressState;
@@ -172,7 +172,7 @@ public final class SluiceMQ implements AutoCloseable {
     }
 
     /** The status of the bridges and federations, including those that other brokers run on this one. */
-    public List<LinkStatus> links() {
+    public List<BridgeStatus> links() {
         runtime.requireRunning();
         return BrokerRuntime.await(runtime.links().status(), "collecting the status of links");
     }

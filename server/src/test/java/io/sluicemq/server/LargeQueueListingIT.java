@@ -13,7 +13,7 @@ import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.link.LinkAdmin;
+import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
@@ -153,7 +153,7 @@ class LargeQueueListingIT {
                         ProvisioningAdmin.class.getClassLoader(), new Class<?>[] {ProvisioningAdmin.class},
                         (proxy, method, arguments) -> new ProvisioningAdmin.AppliedPolicies(null, null, Map.of())),
                 "links", Proxy.newProxyInstance(
-                        LinkAdmin.class.getClassLoader(), new Class<?>[] {LinkAdmin.class},
+                        BridgeAdmin.class.getClassLoader(), new Class<?>[] {BridgeAdmin.class},
                         (proxy, method, arguments) -> CompletableFuture.completedFuture(List.of())),
                 "login", CompletableFuture.completedFuture(new AdminLogin(ANN.user(), Optional.of(AdminRole.MONITOR))));
         return (ServerAdmin) Proxy.newProxyInstance(

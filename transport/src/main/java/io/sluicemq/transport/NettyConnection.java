@@ -15,7 +15,7 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.netty.util.ReferenceCountUtil;
 import io.sluicemq.api.auth.Authenticator;
-import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.transport.ChunkedOutput;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;

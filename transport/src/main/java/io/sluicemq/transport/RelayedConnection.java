@@ -1,7 +1,7 @@
 package io.sluicemq.transport;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;

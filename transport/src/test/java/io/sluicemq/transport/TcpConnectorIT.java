@@ -3,9 +3,9 @@ package io.sluicemq.transport;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.link.LinkTlsConfig;
-import io.sluicemq.api.link.LinkUrl;
-import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.bridge.BridgeTlsConfig;
+import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.TaskFailureHandler;
@@ -52,7 +52,7 @@ class TcpConnectorIT {
         TcpConnector two =
                 new TcpConnector(loops, LONG, host -> new InetAddress[] {InetAddress.ofLiteral("::1"), LOOPBACK});
         try (ServerSocket server = echo(new ServerSocket(0, 1, LOOPBACK))) {
-            assertThat(connect(two, "amqp://b", server, LinkTlsConfig.DEFAULT)).isEqualTo("echo 7");
+            assertThat(connect(two, "amqp://b", server, BridgeTlsConfig.DEFAULT)).isEqualTo("echo 7");
         }
     }
 
@@ -64,8 +64,8 @@ class TcpConnectorIT {
             throw new UnknownHostException(host);
         });
 
-        assertThat(connect(connector, "amqp://b", closed, LinkTlsConfig.DEFAULT)).isEqualTo("connection refused");
-        assertThat(connect(unknown, "amqp://b", closed, LinkTlsConfig.DEFAULT)).isEqualTo("unknown host");
+        assertThat(connect(connector, "amqp://b", closed, BridgeTlsConfig.DEFAULT)).isEqualTo("connection refused");
+        assertThat(connect(unknown, "amqp://b", closed, BridgeTlsConfig.DEFAULT)).isEqualTo("unknown host");
     }
 
     @Test
@@ -88,14 +88,14 @@ class TcpConnectorIT {
 
     @Test
     void shouldVerifyTheIssuerAndTheHostName() throws Exception {
-        assertThat(connectTls("localhost", LinkTlsConfig.DEFAULT)).contains("not issued by a trusted CA");
+        assertThat(connectTls("localhost", BridgeTlsConfig.DEFAULT)).contains("not issued by a trusted CA");
         assertThat(connectTls("other.example", tls(true))).contains("certificate is not valid", "other.example");
     }
 
-    private static LinkTlsConfig tls(boolean withCertificate) throws TlsFileException {
+    private static BridgeTlsConfig tls(boolean withCertificate) throws TlsFileException {
         List<X509Certificate> chain =
                 List.of(PemFiles.certificates(TlsFileException.Part.CERTIFICATE, certificates.certificate("server")));
-        return new LinkTlsConfig(
+        return new BridgeTlsConfig(
                 List.of(chain.getLast()),
                 withCertificate ? chain : List.of(),
                 withCertificate
@@ -104,7 +104,7 @@ class TcpConnectorIT {
                 List.of("TLSv1.3"));
     }
 
-    private String connectTls(String host, LinkTlsConfig tls) throws Exception {
+    private String connectTls(String host, BridgeTlsConfig tls) throws Exception {
         try (SSLServerSocket server = (SSLServerSocket) certificates.client("server").getServerSocketFactory()
                 .createServerSocket(0, 1, LOOPBACK)) {
             server.setNeedClientAuth(true);
@@ -123,8 +123,8 @@ class TcpConnectorIT {
         return server;
     }
 
-    private String connect(TcpConnector with, String host, ServerSocket server, LinkTlsConfig tls) throws Exception {
-        LinkUrl url = LinkUrl.parse(host + ":" + server.getLocalPort()).orElseThrow();
+    private String connect(TcpConnector with, String host, ServerSocket server, BridgeTlsConfig tls) throws Exception {
+        BridgeUrl url = BridgeUrl.parse(host + ":" + server.getLocalPort()).orElseThrow();
         EchoClient client = new EchoClient();
         loops.get(0).execute(() -> with.connect(url, tls, loops.get(0), client));
         return client.result.get();

@@ -2,7 +2,7 @@ package io.sluicemq.api.admin;
 
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.blocking.BlockingHistory;
-import io.sluicemq.api.link.LinkAdmin;
+import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.api.users.UserDirectory;
 import java.time.Instant;
 import java.util.List;
@@ -44,7 +44,7 @@ public interface ServerAdmin {
     /** Returns whether a listener has reached {@code limits.max-connections}. */
     boolean isAtConnectionLimit();
 
-    LinkAdmin links();
+    BridgeAdmin links();
 
     /** Empty for a single broker. */
     Optional<ClusterAdmin> cluster();

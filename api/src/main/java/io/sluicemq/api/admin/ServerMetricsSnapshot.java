@@ -1,6 +1,6 @@
 package io.sluicemq.api.admin;
 
-import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.base.HistogramData;
 import java.util.List;
 import java.util.Map;
@@ -23,7 +23,7 @@ public record ServerMetricsSnapshot(
         long networkBytes,
         List<ReadDelayMetrics> readDelays,
         Optional<JournalMetrics> journal,
-        List<LinkStatus> links,
+        List<BridgeStatus> links,
         List<PolicyMetrics> policies) {
 
     /** The number of one virtual host's stored policies, and the length of their text. */

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.address;
 
-import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
@@ -54,7 +54,7 @@ final class DestinationWatch implements TopologyListener {
 
     private void onQueueChanged(TopologyOperations.QueueSpec queue, boolean exists) {
         if (!queue.arguments().containsKey(TopologyOperations.QueueSpec.SUBSCRIPTION_TOPIC)
-                && LinkQueueSpec.linkOf(queue) == null) {
+                && BridgeQueueSpec.linkOf(queue) == null) {
             report(queue.name(), false, exists);
         }
     }

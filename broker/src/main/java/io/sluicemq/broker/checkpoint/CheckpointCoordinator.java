@@ -6,8 +6,8 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.DuplicateIdStore;
-import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.Queue;
@@ -283,7 +283,7 @@ public final class CheckpointCoordinator {
         return chunk(1 + bytes.length).put(CheckpointChunkType.XA).put(bytes).flip();
     }
 
-    private static ByteBuffer linkChunk(LinkRecord record) {
+    private static ByteBuffer linkChunk(BridgeRecord record) {
         byte[] bytes = record.encode();
         return chunk(1 + bytes.length).put(CheckpointChunkType.LINK).put(bytes).flip();
     }

@@ -4,9 +4,9 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
-import io.sluicemq.api.link.InDoubtMessages;
-import io.sluicemq.api.link.LinkBroker;
-import io.sluicemq.api.link.LinkOperations;
+import io.sluicemq.api.bridge.BridgeBroker;
+import io.sluicemq.api.bridge.BridgeOperations;
+import io.sluicemq.api.bridge.InDoubtMessages;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations;
@@ -31,8 +31,8 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.DuplicateIdStore;
-import io.sluicemq.broker.link.InDoubtQuery;
-import io.sluicemq.broker.link.LinkQueueRegistry;
+import io.sluicemq.broker.bridge.BridgeQueueRegistry;
+import io.sluicemq.broker.bridge.InDoubtQuery;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.memory.ResourceAlarm;
 import io.sluicemq.broker.metrics.BrokerCounters;
@@ -63,7 +63,7 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 
 /** Assembles the broker from virtual hosts and event loops. Callable from any loop; loops own all mutable state. */
-public final class BrokerEngine implements LinkBroker {
+public final class BrokerEngine implements BridgeBroker {
 
     private final LoopContext[] contexts;
     private final SessionRegistry[] sessions;
@@ -76,7 +76,7 @@ public final class BrokerEngine implements LinkBroker {
     private final Map<String, VirtualHost> hosts = new CopyOnWriteMap<>();
 
     private final Quota topologyMemory = new Quota();
-    private final Map<VirtualHost, LinkQueueRegistry> linkQueues = new CopyOnWriteMap<>();
+    private final Map<VirtualHost, BridgeQueueRegistry> linkQueues = new CopyOnWriteMap<>();
     private final UUID secret;
     private final String brokerId;
     private final Quota connectionMemory = new Quota();
@@ -131,7 +131,7 @@ public final class BrokerEngine implements LinkBroker {
     }
 
     private void register(VirtualHost host) {
-        linkQueues.put(host, new LinkQueueRegistry(host));
+        linkQueues.put(host, new BridgeQueueRegistry(host));
         hosts.put(host.name(), host);
     }
 
@@ -308,10 +308,10 @@ public final class BrokerEngine implements LinkBroker {
     }
 
     @Override
-    public LinkOperations links(BrokerSession session) {
+    public BridgeOperations links(BrokerSession session) {
         ServerSession server = (ServerSession) session;
-        LinkQueueRegistry queues = linkQueues.get(server.host()); // a closing session may outlive its deleted host
-        return server.links(queues != null ? queues : new LinkQueueRegistry(server.host()));
+        BridgeQueueRegistry queues = linkQueues.get(server.host()); // a closing session may outlive its deleted host
+        return server.links(queues != null ? queues : new BridgeQueueRegistry(server.host()));
     }
 
     @Override

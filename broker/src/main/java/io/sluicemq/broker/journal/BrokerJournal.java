@@ -436,7 +436,7 @@ public final class BrokerJournal implements JournalListener {
     }
 
     /** Appends a link record, buffering it if there is no capacity. */
-    public void append(LinkRecord record) {
+    public void append(BridgeRecord record) {
         append(new EncodedRecord(JournalRecordType.LINK, record.encode()));
     }
 

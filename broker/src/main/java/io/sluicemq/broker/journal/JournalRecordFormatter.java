@@ -24,7 +24,7 @@ public final class JournalRecordFormatter {
                 case JournalRecordType.QUEUE_UPDATE -> "queue update, " + updates(payload);
                 case JournalRecordType.DUPLICATE_IDS -> "duplicate ID";
                 case JournalRecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));
-                case JournalRecordType.LINK -> link(LinkRecord.decode(payload));
+                case JournalRecordType.LINK -> link(BridgeRecord.decode(payload));
                 case JournalRecordType.XA -> "XA, " + XaRecord.decode(payload);
                 default -> "unknown";
             };
@@ -146,12 +146,12 @@ public final class JournalRecordFormatter {
         return arguments.isEmpty() ? "" : " with " + String.join(", ", arguments.keySet());
     }
 
-    private static String link(LinkRecord record) {
+    private static String link(BridgeRecord record) {
         return switch (record) {
-            case LinkRecord.Transfers each -> "link '" + each.link() + "', queue " + each.queueId() + ": "
+            case BridgeRecord.Transfers each -> "link '" + each.link() + "', queue " + each.queueId() + ": "
                     + each.changes().size() + " messages numbered or released, last number " + each.lastNumber();
-            case LinkRecord.Mark each -> "link stream '" + each.stream() + "' opened, id " + each.streamId();
-            case LinkRecord.MarkForgotten each -> "link stream " + each.streamId() + " closed";
+            case BridgeRecord.Mark each -> "link stream '" + each.stream() + "' opened, id " + each.streamId();
+            case BridgeRecord.MarkForgotten each -> "link stream " + each.streamId() + " closed";
         };
     }
 }

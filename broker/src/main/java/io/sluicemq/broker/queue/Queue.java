@@ -50,7 +50,7 @@ import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
 import io.sluicemq.broker.queue.index.UnackedMessages;
-import io.sluicemq.broker.queue.link.QueueLinks;
+import io.sluicemq.broker.queue.bridge.QueueBridges;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.PageOutBudget;
 import io.sluicemq.broker.queue.paging.PagedEntryMapper;
@@ -145,7 +145,7 @@ public final class Queue implements QueueContext {
     private final ScheduledDeliveryHandler scheduled;
 
     /** Null until a link to another broker uses the queue. */
-    private QueueLinks links;
+    private QueueBridges links;
     /** Null until an XA branch uses the queue. */
     private PreparedMessages prepared;
 
@@ -1018,10 +1018,10 @@ public final class Queue implements QueueContext {
         return links != null;
     }
 
-    public QueueLinks links() {
+    public QueueBridges links() {
         loop.assertCurrent();
         if (links == null) {
-            links = new QueueLinks(this, durable, ready, consumers, dispatcher, this::cancel);
+            links = new QueueBridges(this, durable, ready, consumers, dispatcher, this::cancel);
         }
         return links;
     }

@@ -2,11 +2,11 @@ package io.sluicemq.broker.recovery;
 
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.DuplicateIdStore;
 import io.sluicemq.broker.journal.JournalRecordType;
-import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
@@ -42,7 +42,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private final QueueUpdateVisitor updates = new QueueUpdateVisitor();
     /** Header sizes, by position, of message bodies that no commit has referenced yet. */
     private final Long2LongHashMap bodyHeaders = new Long2LongHashMap(MISSING);
-    private final Map<Long, LinkRecord.Mark> marks = new TreeMap<>();
+    private final Map<Long, BridgeRecord.Mark> marks = new TreeMap<>();
     private final Map<Long, XaRecord.Branch> branches = new TreeMap<>();
     private DuplicateIdStore duplicateIds = new DuplicateIdStore(Runtime.getRuntime().maxMemory());
     private final AddressSettings settings;
@@ -88,7 +88,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                         moves.put(chunk.getLong(), chunk.getLong());
                     }
                 }
-                case CheckpointChunkType.LINK -> link(LinkRecord.decode(chunk));
+                case CheckpointChunkType.LINK -> link(BridgeRecord.decode(chunk));
                 case CheckpointChunkType.HIGHEST_QUEUE -> highestQueueId = Math.max(highestQueueId, chunk.getLong());
                 case CheckpointChunkType.XA -> xa(XaRecord.decode(chunk));
                 case CheckpointChunkType.REPAIR -> {
@@ -113,7 +113,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 case JournalRecordType.PAGED -> paged(payload);
                 case JournalRecordType.COMMIT -> CommitRecord.read(payload, updates);
                 case JournalRecordType.QUEUE_UPDATE -> QueueUpdateRecord.read(payload, updates);
-                case JournalRecordType.LINK -> link(LinkRecord.decode(payload));
+                case JournalRecordType.LINK -> link(BridgeRecord.decode(payload));
                 case JournalRecordType.XA -> xa(XaRecord.decode(payload));
                 case JournalRecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));
                 default -> throw new MalformedRecordException("unknown record type " + type);
@@ -219,24 +219,24 @@ public final class JournalReplayer implements JournalReplayVisitor {
         }
     }
 
-    private void link(LinkRecord record) {
+    private void link(BridgeRecord record) {
         switch (record) {
-            case LinkRecord.Transfers transfers -> {
+            case BridgeRecord.Transfers transfers -> {
                 RecoveredQueue queue = queues.get(transfers.queueId());
                 if (queue != null) {
                     queue.messages().onTransfers(transfers);
                 }
             }
-            case LinkRecord.Mark mark -> {
+            case BridgeRecord.Mark mark -> {
                 highestQueueId = Math.max(highestQueueId, mark.streamId()); // streams and queues share their IDs
                 marks.merge(mark.streamId(), mark, (earlier, later) -> later.raisedTo(earlier.highWaterMark()));
             }
-            case LinkRecord.MarkForgotten forgotten -> marks.remove(forgotten.streamId());
+            case BridgeRecord.MarkForgotten forgotten -> marks.remove(forgotten.streamId());
         }
     }
 
     /** Returns the high-water marks of a virtual host's inbound streams, oldest stream first. */
-    public List<LinkRecord.Mark> marks(String virtualHost) {
+    public List<BridgeRecord.Mark> marks(String virtualHost) {
         return marks.values().stream().filter(mark -> mark.host().equals(virtualHost)).toList();
     }
 

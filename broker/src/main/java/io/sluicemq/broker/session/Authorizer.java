@@ -7,7 +7,7 @@ import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.auth.VirtualHostPermissions;
-import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
@@ -267,7 +267,7 @@ final class Authorizer {
     private boolean isReadableSubscription(String queue) {
         QueueProxy proxy = host.table().queue(queue);
         if (proxy == null
-                || LinkQueueSpec.linkOf(proxy.queue().spec()) != null
+                || BridgeQueueSpec.linkOf(proxy.queue().spec()) != null
                 || !(proxy.queue().spec().arguments().get(QueueSpec.SUBSCRIPTION_TOPIC) instanceof String topic)) {
             return false;
         }

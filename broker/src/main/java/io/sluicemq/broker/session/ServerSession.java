@@ -11,8 +11,8 @@ import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
-import io.sluicemq.api.link.LinkOperations;
-import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.bridge.BridgeOperations;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
@@ -36,9 +36,9 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.CompletionParticipant;
-import io.sluicemq.broker.link.LinkQueueRegistry;
-import io.sluicemq.broker.link.LinkSession;
-import io.sluicemq.broker.link.SessionLinkOperations;
+import io.sluicemq.broker.bridge.BridgeQueueRegistry;
+import io.sluicemq.broker.bridge.BridgeSession;
+import io.sluicemq.broker.bridge.SessionBridgeOperations;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.memory.UnsentMessageBudget;
 import io.sluicemq.broker.metrics.ProtocolCounters;
@@ -69,7 +69,7 @@ import java.util.function.Consumer;
 /** The broker's side of one client connection to a virtual host. Owned by the connection's loop. */
 @LoopOwned
 public final class ServerSession
-        implements LinkSession, QueueOwner, CreditReservation.Owner, LocalTransaction.Owner,
+        implements BridgeSession, QueueOwner, CreditReservation.Owner, LocalTransaction.Owner,
         SlowConsumerReporter.DescribedSession, UnsentMessageBudget.Receiver, Message.PublishingSession {
 
     /** Marks the listener of an admin session. */
@@ -106,7 +106,7 @@ public final class ServerSession
     private long unwrittenReplyBytes;
 
     /** Null unless the connection is a link to another broker. */
-    private SessionLinkOperations links;
+    private SessionBridgeOperations links;
 
     ServerSession(SessionSpec spec, VirtualHost host, SessionRegistry registry, SessionBudget budget) {
         this.spec = spec;
@@ -631,7 +631,7 @@ public final class ServerSession
         int size = routeCache.find(host.table(), message, authorizer);
         lastRoute = routeCache.route();
         if ((size == 0 || size == NO_EXCHANGE)
-                && host.replyRoutes().find(LinkQueueSpec.replyAddressOf(message)) instanceof RoutingResult remote) {
+                && host.replyRoutes().find(BridgeQueueSpec.replyAddressOf(message)) instanceof RoutingResult remote) {
             lastRoute = remote;
             size = remote.size();
         }
@@ -922,9 +922,9 @@ public final class ServerSession
 
     // ---- links to other brokers
 
-    public LinkOperations links(LinkQueueRegistry queues) {
+    public BridgeOperations links(BridgeQueueRegistry queues) {
         if (links == null) {
-            links = new SessionLinkOperations(this, queues);
+            links = new SessionBridgeOperations(this, queues);
         }
         return links;
     }

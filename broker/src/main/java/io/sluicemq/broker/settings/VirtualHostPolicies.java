@@ -1,7 +1,7 @@
 package io.sluicemq.broker.settings;
 
 import io.sluicemq.api.admin.VirtualHostMetadata;
-import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -29,7 +29,7 @@ public record VirtualHostPolicies(List<AddressPolicy> policies, String defaultQu
 
     /** Returns a queue's policy and operator policy, in that order. The broker's own queues have none. */
     public List<AddressPolicy> of(QueueSpec queue) {
-        return policies.isEmpty() || DeferralQueue.isName(queue.name()) || LinkQueueSpec.linkOf(queue) != null
+        return policies.isEmpty() || DeferralQueue.isName(queue.name()) || BridgeQueueSpec.linkOf(queue) != null
                 ? List.of()
                 : matching(queue.type() + "_queues", queue.name());
     }

@@ -2,7 +2,7 @@ package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.RoutingArguments;
@@ -25,7 +25,7 @@ public final class QueueRedeclarationCheck {
     /** Arguments whose effect cannot be compared through {@link QueueOptions}. */
     private static final Set<String> COMPARED_BY_VALUE = Set.of(
             "x-filter", "x-shared", "x-consumer-timeout", QueueSpec.SUBSCRIPTION_TOPIC, QueueSpec.SUBSCRIPTION_KEY,
-            LinkQueueSpec.ARGUMENT);
+            BridgeQueueSpec.ARGUMENT);
 
     private QueueRedeclarationCheck() {}
 

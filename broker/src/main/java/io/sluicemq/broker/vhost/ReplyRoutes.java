@@ -1,6 +1,6 @@
 package io.sluicemq.broker.vhost;
 
-import io.sluicemq.api.link.LinkInterest;
+import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -22,7 +22,7 @@ public final class ReplyRoutes {
 
     private final VirtualHost host;
     private final String ownSuffix;
-    private final Map<QueueProxy, List<LinkInterest>> nodesByQueue = new LinkedHashMap<>();
+    private final Map<QueueProxy, List<BridgeInterest>> nodesByQueue = new LinkedHashMap<>();
     private final SnapshotRef<Map<String, RoutingResult>> routes = new SnapshotRef<>(Map.of());
 
     ReplyRoutes(VirtualHost host) {
@@ -48,7 +48,7 @@ public final class ReplyRoutes {
     }
 
     /** Sets the nodes that a link's reply queue leads to. The shortest route wins, and among equals the newest. */
-    public void update(QueueProxy queue, List<LinkInterest> nodes) {
+    public void update(QueueProxy queue, List<BridgeInterest> nodes) {
         if (nodes.isEmpty()) {
             nodesByQueue.remove(queue);
         } else {
@@ -57,7 +57,7 @@ public final class ReplyRoutes {
         Map<String, Integer> distances = new HashMap<>();
         Map<String, RoutingResult> next = new HashMap<>();
         nodesByQueue.forEach((target, reachable) -> {
-            for (LinkInterest node : reachable) {
+            for (BridgeInterest node : reachable) {
                 if (distances.merge(node.key(), node.via().size(), Math::min) == node.via().size()) {
                     next.put(suffix(node.key()), RoutingResult.of(target));
                 }
@@ -69,7 +69,7 @@ public final class ReplyRoutes {
     }
 
     /** Returns the reachable nodes, once for each link. Call on the home loop. */
-    public List<LinkInterest> nodes() {
+    public List<BridgeInterest> nodes() {
         return nodesByQueue.values().stream().flatMap(List::stream).toList();
     }
 }

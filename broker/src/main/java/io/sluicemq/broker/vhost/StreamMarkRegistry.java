@@ -6,7 +6,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.journal.LinkRecord;
+import io.sluicemq.broker.journal.BridgeRecord;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -32,11 +32,11 @@ public final class StreamMarkRegistry {
 
     private static final class StreamState {
         /** Raised by the receiver's loop directly after each append, so a checkpoint's barrier covers it. */
-        final SnapshotRef<LinkRecord.Mark> mark;
+        final SnapshotRef<BridgeRecord.Mark> mark;
 
         Receiver receiver;
 
-        StreamState(LinkRecord.Mark mark) {
+        StreamState(BridgeRecord.Mark mark) {
             this.mark = new SnapshotRef<>(mark);
         }
     }
@@ -50,11 +50,11 @@ public final class StreamMarkRegistry {
     }
 
     /** Adds a recovered mark. Call on the start-up thread. */
-    public void restore(LinkRecord.Mark mark) {
+    public void restore(BridgeRecord.Mark mark) {
         add(mark);
     }
 
-    private void add(LinkRecord.Mark mark) {
+    private void add(BridgeRecord.Mark mark) {
         streams.put(mark.stream(), new StreamState(mark));
         // A full topology budget must not keep in-doubt messages from being resolved.
         host.topology().budget.restore(sizeBytes(mark.stream()));
@@ -74,7 +74,7 @@ public final class StreamMarkRegistry {
             String user,
             Predicate<String> revoked,
             Receiver receiver,
-            CrossLoopCallback<SnapshotRef<LinkRecord.Mark>> response) {
+            CrossLoopCallback<SnapshotRef<BridgeRecord.Mark>> response) {
         LoopContext home = host.home();
         if (host.isDeleted()) {
             response.failed(home.loop, host.notFound());
@@ -89,7 +89,7 @@ public final class StreamMarkRegistry {
                         new BrokerError.LimitReached("bytes of link streams", user, host.name(), MAX_BYTES_PER_USER));
                 return;
             }
-            LinkRecord.Mark mark = new LinkRecord.Mark(host.newQueueId(), 0, host.name(), name, user);
+            BridgeRecord.Mark mark = new BridgeRecord.Mark(host.newQueueId(), 0, host.name(), name, user);
             add(mark);
             append(mark);
         }
@@ -118,17 +118,17 @@ public final class StreamMarkRegistry {
 
     /** Call only while no receiver can raise the mark. */
     private void setOwner(StreamState stream, String user) {
-        LinkRecord.Mark old = stream.mark.get();
+        BridgeRecord.Mark old = stream.mark.get();
         if (!old.user().equals(user) && !host.isDeleted()) {
             releaseQuota(old);
             bytesByUser.merge(user, sizeBytes(old.stream()), Long::sum);
-            var owned = new LinkRecord.Mark(old.streamId(), old.highWaterMark(), old.host(), old.stream(), user);
+            var owned = new BridgeRecord.Mark(old.streamId(), old.highWaterMark(), old.host(), old.stream(), user);
             stream.mark.publish(owned);
             append(owned);
         }
     }
 
-    private void releaseQuota(LinkRecord.Mark mark) {
+    private void releaseQuota(BridgeRecord.Mark mark) {
         bytesByUser.merge(mark.user(), -sizeBytes(mark.stream()), Long::sum);
         bytesByUser.remove(mark.user(), 0L);
     }
@@ -140,12 +140,12 @@ public final class StreamMarkRegistry {
             return;
         }
         stream.receiver = null;
-        LinkRecord.Mark mark = stream.mark.get();
+        BridgeRecord.Mark mark = stream.mark.get();
         if (forget || mark.highWaterMark() == 0) {
             streams.remove(name);
             host.topology().budget.release(sizeBytes(name));
             releaseQuota(mark);
-            append(new LinkRecord.MarkForgotten(mark.streamId()));
+            append(new BridgeRecord.MarkForgotten(mark.streamId()));
         }
     }
 
@@ -156,14 +156,14 @@ public final class StreamMarkRegistry {
         }
     }
 
-    private void append(LinkRecord record) {
+    private void append(BridgeRecord record) {
         if (host.home().journal() != null) {
             host.home().journal().append(record);
         }
     }
 
     /** Returns the marks for a checkpoint. */
-    public List<LinkRecord.Mark> records() {
+    public List<BridgeRecord.Mark> records() {
         return streams.values().stream().map(stream -> stream.mark.get()).toList();
     }
 }

@@ -15,9 +15,9 @@ import io.sluicemq.broker.deadletter.DeadLetterPublisher;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.history.TrafficSeries;
+import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CompletionParticipant;
-import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
@@ -375,7 +375,7 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
         }
 
         @Override
-        public void recordTransfers(LinkRecord.Transfers transfers) {
+        public void recordTransfers(BridgeRecord.Transfers transfers) {
             context.journal().append(transfers);
         }
 

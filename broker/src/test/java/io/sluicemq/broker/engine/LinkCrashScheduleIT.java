@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
-import io.sluicemq.api.link.LinkDelivery;
+import io.sluicemq.api.bridge.BridgeDelivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -99,7 +99,7 @@ class LinkCrashScheduleIT {
 
     private void transfer() {
         if (outcomes.size() < sender.deliveries.size()) {
-            LinkDelivery next = sender.delivery(outcomes.size());
+            BridgeDelivery next = sender.delivery(outcomes.size());
             outcomes.add(receiver.publishes(next.number(), next.message().forwarded(next.path(), List.of())));
         }
     }

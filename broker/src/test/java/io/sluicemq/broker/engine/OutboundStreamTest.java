@@ -4,8 +4,8 @@ import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.Delivery.Outcome;
-import io.sluicemq.api.link.InDoubtMessages;
-import io.sluicemq.api.link.LinkConsumerSpec;
+import io.sluicemq.api.bridge.BridgeConsumerSpec;
+import io.sluicemq.api.bridge.InDoubtMessages;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
@@ -137,7 +137,7 @@ class OutboundStreamTest {
         attach(0, 1);
         crash(false);
         TestLinkConsumer other = new TestLinkConsumer(
-                client, new LinkConsumerSpec("q", "other", "c", List.of(), 1, null, 1000, true), 1);
+                client, new BridgeConsumerSpec("q", "other", "c", List.of(), 1, null, 1000, true), 1);
 
         other.resolves(100).result();
 

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.link.InboundStream;
+import io.sluicemq.api.bridge.InboundStream;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;

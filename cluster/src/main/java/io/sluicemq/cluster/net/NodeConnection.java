@@ -48,7 +48,7 @@ public final class NodeConnection implements AutoCloseable {
     private static final int SUCCESS = 0x80;
     private static final int FAILURE = 0x81;
     private static final int KEEP_ALIVE = 0x82;
-    private static final PeerRequest[] TYPES = PeerRequest.values();
+    private static final NodeRequest[] TYPES = NodeRequest.values();
 
     private final Socket socket;
     private final int timeoutTicks;
@@ -96,12 +96,12 @@ public final class NodeConnection implements AutoCloseable {
     }
 
     /** Sends a request and returns its response. Any failure closes the connection. */
-    public byte[] call(PeerRequest type, byte[] payload) throws IOException {
+    public byte[] call(NodeRequest type, byte[] payload) throws IOException {
         return call(type, payload.length, stream -> stream.write(payload), () -> {});
     }
 
-    /** Like {@link #call(PeerRequest, byte[])}, for a payload that writes exactly {@code length} bytes. */
-    public byte[] call(PeerRequest type, int length, PeerPayload.Writer payload, Progress progress) throws IOException {
+    /** Like {@link #call(NodeRequest, byte[])}, for a payload that writes exactly {@code length} bytes. */
+    public byte[] call(NodeRequest type, int length, NodePayload.Writer payload, Progress progress) throws IOException {
         try {
             writeFrame(type.ordinal(), length, payload);
             int response;
@@ -153,7 +153,7 @@ public final class NodeConnection implements AutoCloseable {
     }
 
     /** Handles requests until the connection ends. */
-    void serve(PeerHandler handler) throws IOException {
+    void serve(NodeHandler handler) throws IOException {
         for (int type; (type = in.read()) >= 0; remainingTicks.set(IDLE_TICKS)) {
             byte[] request = readPayload();
             if (type >= TYPES.length) {
@@ -164,7 +164,7 @@ public final class NodeConnection implements AutoCloseable {
         }
     }
 
-    private void handle(PeerHandler handler, PeerRequest type, byte[] request) throws IOException {
+    private void handle(NodeHandler handler, NodeRequest type, byte[] request) throws IOException {
         remainingTicks.set(NO_TIMEOUT);
         setHandling(true);
         int outcome = SUCCESS;
@@ -175,7 +175,7 @@ public final class NodeConnection implements AutoCloseable {
         } catch (IOException e) {
             LOG.debug("Request {} failed", type, e);
             outcome = FAILURE;
-            response = PeerPayload.describe(e).getBytes(UTF_8);
+            response = NodePayload.describe(e).getBytes(UTF_8);
         } finally {
             setHandling(false);
         }
@@ -190,7 +190,7 @@ public final class NodeConnection implements AutoCloseable {
         writeFrame(outcome, response.length, stream -> stream.write(response));
     }
 
-    private void writeFrame(int type, int length, PeerPayload.Writer payload) throws IOException {
+    private void writeFrame(int type, int length, NodePayload.Writer payload) throws IOException {
         checkLength(length);
         remainingTicks.set(timeoutTicks + length / BYTES_PER_TICK);
         out.writeByte(type);

@@ -1,8 +1,8 @@
 package io.sluicemq.cluster.raft;
 
-import io.sluicemq.cluster.net.PeerNetwork;
-import io.sluicemq.cluster.net.PeerPayload;
-import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodePayload;
+import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.storage.HighWaterMark;
 import io.sluicemq.cluster.storage.MemberGenerations;
 import io.sluicemq.cluster.storage.MemberIdentity;
@@ -61,7 +61,7 @@ public final class RaftMember implements Closeable {
     private final RaftGroupId group;
     private final Replica replica;
     private final RaftEvents events;
-    private final PeerNetwork network;
+    private final NodeNetwork network;
     private final RollbackDetector rollback;
     private final HighWaterMark highWater;
     private final ReplicaStateMachine stateMachine;
@@ -80,7 +80,7 @@ public final class RaftMember implements Closeable {
             MemberIdentity identity,
             RaftDirectory directory,
             Replica replica,
-            PeerNetwork network,
+            NodeNetwork network,
             Duration electionTimeout,
             RaftEvents events)
             throws IOException {
@@ -96,7 +96,7 @@ public final class RaftMember implements Closeable {
         this.stateMachine = new ReplicaStateMachine(replica, directory, membership, highWater, events);
         this.transport = new RaftTransport(network, this);
         var parameters = new Parameters();
-        parameters.put(PeerRpcType.TRANSPORT, transport, RaftTransport.class);
+        parameters.put(NodeRpcType.TRANSPORT, transport, RaftTransport.class);
         this.server = RaftServer.newBuilder()
                 .setServerId(id)
                 .setGroup(RaftGroup.valueOf(group, peers(membership.index() < 0 ? membership.memberIds() : List.of())))
@@ -119,12 +119,12 @@ public final class RaftMember implements Closeable {
             server.start();
         } catch (IOException | RuntimeException e) {
             close();
-            throw new IOException("cannot load the consensus log: " + PeerPayload.describe(e), e);
+            throw new IOException("cannot load the consensus log: " + NodePayload.describe(e), e);
         }
     }
 
     /** Serves a request that arrived on the consensus port. */
-    public byte[] handle(PeerRequest type, byte[] payload) throws IOException {
+    public byte[] handle(NodeRequest type, byte[] payload) throws IOException {
         // Aliasing avoids a copy of each entry.
         CodedInputStream in = UnsafeByteOperations.unsafeWrap(payload).newCodedInput();
         in.enableAliasing(true);
@@ -171,7 +171,7 @@ public final class RaftMember implements Closeable {
             if (isRestored() && !member.equals(id.toString())) {
                 var header = request.getServerRequest().toBuilder().setReplyId(ByteString.copyFromUtf8(member)).build();
                 byte[] reply =
-                        network.call(MemberIdentity.nodeOf(member), PeerRequest.LAST_ENTRY, header.toByteArray());
+                        network.call(MemberIdentity.nodeOf(member), NodeRequest.LAST_ENTRY, header.toByteArray());
                 TermIndex last = TermIndex.valueOf(TermIndexProto.parseFrom(reply));
                 if (last.compareTo(TermIndex.valueOf(request.getCandidateLastEntry())) > 0) {
                     throw new IOException("member " + member + " has a later entry than the candidate");
@@ -213,7 +213,7 @@ public final class RaftMember implements Closeable {
                     await(((RaftServerAsynchronousProtocol) division).appendEntriesAsync(request), APPEND_TIMEOUT);
             lastAppendNanos = System.nanoTime();
             if (reply.getResult() == AppendEntriesReplyProto.AppendResult.SUCCESS) {
-                long index = PeerLogAppender.lastIndex(request);
+                long index = NodeLogAppender.lastIndex(request);
                 // Ratis accepts an entry that it already has without waiting for its sync.
                 if (index > division.getRaftLog().getFlushIndex()) {
                     throw new IOException("entry " + index + " is not synced yet");
@@ -238,7 +238,7 @@ public final class RaftMember implements Closeable {
         if (applied < request.getNotification().getFirstAvailableTermIndex().getIndex()) {
             events.onSnapshotNeeded(MemberIdentity.nodeOf(header.getRequestorId().toStringUtf8()));
         }
-        return PeerPayload.encode(out -> out.writeLong(applied));
+        return NodePayload.encode(out -> out.writeLong(applied));
     }
 
     void recordVote() throws IOException {
@@ -308,7 +308,7 @@ public final class RaftMember implements Closeable {
         try {
             return future.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
-            throw new IOException(PeerPayload.describe(e), e);
+            throw new IOException(NodePayload.describe(e), e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException();

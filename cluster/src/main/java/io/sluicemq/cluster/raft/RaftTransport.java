@@ -1,8 +1,8 @@
 package io.sluicemq.cluster.raft;
 
 import io.sluicemq.cluster.net.NodeConnection;
-import io.sluicemq.cluster.net.PeerNetwork;
-import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.storage.MemberGenerations;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import java.io.IOException;
@@ -35,11 +35,11 @@ import org.apache.ratis.server.leader.LogAppender;
  * check which member a request is for, accepts admin requests and exits the JVM if it cannot bind.
  */
 final class RaftTransport implements ServerFactory, RaftServerRpc {
-    private final PeerNetwork network;
+    private final NodeNetwork network;
     private final RaftMember member;
     private final Map<String, FollowerInfo> followers = new ConcurrentHashMap<>();
 
-    RaftTransport(PeerNetwork network, RaftMember member) {
+    RaftTransport(NodeNetwork network, RaftMember member) {
         this.network = network;
         this.member = member;
     }
@@ -53,19 +53,19 @@ final class RaftTransport implements ServerFactory, RaftServerRpc {
     @Override
     public LogAppender newLogAppender(RaftServer.Division server, LeaderState state, FollowerInfo follower) {
         followers.put(MemberIdentity.nodeOf(follower.getId().toString()), follower);
-        return new PeerLogAppender(server, state, follower, network, member::onLogUnreadable);
+        return new NodeLogAppender(server, state, follower, network, member::onLogUnreadable);
     }
 
     @Override
     public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
         String voter = addressee(request.getServerRequest());
-        try (NodeConnection connection = network.connect(voter, PeerRequest.REQUEST_VOTE)) {
+        try (NodeConnection connection = network.connect(voter, NodeRequest.REQUEST_VOTE)) {
             // The candidate or the voter may learn here that it was rolled back.
-            byte[] known = connection.call(PeerRequest.GENERATIONS, member.generations().encode());
+            byte[] known = connection.call(NodeRequest.GENERATIONS, member.generations().encode());
             member.mergeGenerations(MemberGenerations.decode(known));
             member.checkCandidate(request);
             member.recordVote();
-            return RequestVoteReplyProto.parseFrom(connection.call(PeerRequest.REQUEST_VOTE, request.toByteArray()));
+            return RequestVoteReplyProto.parseFrom(connection.call(NodeRequest.REQUEST_VOTE, request.toByteArray()));
         }
     }
 
@@ -73,7 +73,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc {
     public StartLeaderElectionReplyProto startLeaderElection(StartLeaderElectionRequestProto request)
             throws IOException {
         return StartLeaderElectionReplyProto.parseFrom(
-                network.call(addressee(request.getServerRequest()), PeerRequest.START_ELECTION, request.toByteArray()));
+                network.call(addressee(request.getServerRequest()), NodeRequest.START_ELECTION, request.toByteArray()));
     }
 
     private static String addressee(RaftRpcRequestProto header) {
@@ -97,7 +97,7 @@ final class RaftTransport implements ServerFactory, RaftServerRpc {
 
     @Override
     public RpcType getRpcType() {
-        return new PeerRpcType();
+        return new NodeRpcType();
     }
 
     // The peer network owns the addresses and ports and outlives this transport.

@@ -16,7 +16,7 @@ final class RatisSettings {
 
     static RaftProperties create(Path storage, Duration electionTimeout) {
         var properties = new RaftProperties();
-        RaftConfigKeys.Rpc.setType(properties, new PeerRpcType());
+        RaftConfigKeys.Rpc.setType(properties, new NodeRpcType());
         RaftServerConfigKeys.setStorageDir(properties, List.of(storage.toFile()));
 
         RaftServerConfigKeys.Rpc.setTimeoutMin(properties, time(electionTimeout.dividedBy(2)));

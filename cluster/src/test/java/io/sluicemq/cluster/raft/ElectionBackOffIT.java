@@ -1,7 +1,7 @@
 package io.sluicemq.cluster.raft;
 
-import io.sluicemq.cluster.net.PeerNetwork;
-import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.storage.MemberFiles;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.cluster.storage.RaftDirectory;
@@ -48,12 +48,12 @@ class ElectionBackOffIT implements RaftEvents, ReplicaListener {
         files.createReplica(Map.of());
         directory.format(StoredMembership.of(0, -1, members.build()));
 
-        try (var network = new PeerNetwork("b", Duration.ofSeconds(30));
+        try (var network = new NodeNetwork("b", Duration.ofSeconds(30));
                 var replica = files.openReplica(this);
                 var member = new RaftMember(
                         identity, directory, replica, network, Duration.ofMillis(TIMEOUT_MILLIS), this)) {
             int port = network.listen("127.0.0.1", 0, () -> this::serveAsSlowVoter);
-            network.configure(Map.of("b", new PeerNetwork.Route("127.0.0.1", port, port)), null);
+            network.configure(Map.of("b", new NodeNetwork.Route("127.0.0.1", port, port)), null);
             member.start();
 
             Awaitility.await().pollInSameThread().atMost(Duration.ofSeconds(60)).until(() -> {
@@ -63,11 +63,11 @@ class ElectionBackOffIT implements RaftEvents, ReplicaListener {
         }
     }
 
-    private byte[] serveAsSlowVoter(PeerRequest type, byte[] payload) throws IOException {
-        if (type == PeerRequest.GENERATIONS) {
+    private byte[] serveAsSlowVoter(NodeRequest type, byte[] payload) throws IOException {
+        if (type == NodeRequest.GENERATIONS) {
             return payload;
         }
-        if (type != PeerRequest.REQUEST_VOTE) {
+        if (type != NodeRequest.REQUEST_VOTE) {
             elected.complete(null);
             throw new IOException("this member only votes");
         }

@@ -3,8 +3,8 @@ package io.sluicemq.cluster.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.cluster.net.PeerNetwork;
-import io.sluicemq.cluster.net.PeerRequest;
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.storage.MemberFiles;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.cluster.storage.RaftDirectory;
@@ -37,7 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Ratis commits later entries after rejecting one, and commits entries that were created in an earlier term. */
 class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
-    private final PeerNetwork network = new PeerNetwork("a", Duration.ofSeconds(30));
+    private final NodeNetwork network = new NodeNetwork("a", Duration.ofSeconds(30));
     private final MemberIdentity identity = MemberIdentity.create(UUID.randomUUID(), "a", MemberIdentity.Stage.MEMBER);
     private final List<byte[]> withheld = new CopyOnWriteArrayList<>();
     private final List<IOException> failures = new CopyOnWriteArrayList<>();
@@ -108,7 +108,7 @@ class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
         byte[] request = AppendEntriesRequestProto.newBuilder().setServerRequest(header).build().toByteArray();
         member.close();
 
-        assertThatThrownBy(() -> member.handle(PeerRequest.APPEND_ENTRIES, request))
+        assertThatThrownBy(() -> member.handle(NodeRequest.APPEND_ENTRIES, request))
                 .hasMessage("replication has stopped on this node");
     }
 

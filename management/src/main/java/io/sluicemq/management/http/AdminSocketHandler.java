@@ -40,7 +40,7 @@ public final class AdminSocketHandler implements AdminSocket.Handler {
             UserPrincipal.named("local user", UserAccess.ALL), Optional.of(AdminRole.ADMINISTRATOR));
     private final BrokerAdmin broker;
     private final FlowControlHttpRoutes routes;
-    private final LinkHttpRoutes links;
+    private final BridgeHttpRoutes links;
     private final ClusterHttpRoutes cluster;
     private final HistoryHttpRoutes history;
     private final IntSupplier reloadUsers;
@@ -49,7 +49,7 @@ public final class AdminSocketHandler implements AdminSocket.Handler {
     public AdminSocketHandler(BrokerAdmin broker, ServerAdmin server, IntSupplier reloadUsers) {
         this.broker = broker;
         this.routes = new FlowControlHttpRoutes(broker, new BrokerSnapshotCache(broker), server);
-        this.links = new LinkHttpRoutes(broker, server);
+        this.links = new BridgeHttpRoutes(broker, server);
         this.cluster = new ClusterHttpRoutes(server);
         this.history = new HistoryHttpRoutes(broker, server);
         this.reloadUsers = reloadUsers;

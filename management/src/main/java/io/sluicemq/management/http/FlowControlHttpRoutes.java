@@ -27,7 +27,7 @@ final class FlowControlHttpRoutes {
     private final BrokerAdmin broker;
     private final BrokerSnapshotCache snapshots;
     private final ServerAdmin server;
-    private final LinkHttpRoutes links;
+    private final BridgeHttpRoutes links;
 
     private final ListPaginator<AddressView> listing = new ListPaginator<>(
             AddressView::address,
@@ -49,7 +49,7 @@ final class FlowControlHttpRoutes {
         this.broker = broker;
         this.snapshots = snapshots;
         this.server = server;
-        this.links = new LinkHttpRoutes(broker, server);
+        this.links = new BridgeHttpRoutes(broker, server);
     }
 
     List<HttpRoute> routes() {

@@ -8,7 +8,7 @@ import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
-import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
@@ -42,12 +42,12 @@ final class FlowMapHttpRoutes {
 
     private final BrokerAdmin broker;
     private final BrokerSnapshotCache snapshots;
-    private final LinkHttpRoutes links;
+    private final BridgeHttpRoutes links;
 
     /** Identifies a queue or an exchange; unique only within one kind. */
     private record NodeId(String virtualHost, String name) {}
 
-    FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, LinkHttpRoutes links) {
+    FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, BridgeHttpRoutes links) {
         this.broker = broker;
         this.snapshots = snapshots;
         this.links = links;
@@ -234,7 +234,7 @@ final class FlowMapHttpRoutes {
 
     private static boolean isUsed(QueueView queue) {
         // A link's own queues always have a consumer.
-        boolean consumed = queue.consumers() > 0 && !queue.name().startsWith(LinkQueueSpec.PREFIX);
+        boolean consumed = queue.consumers() > 0 && !queue.name().startsWith(BridgeQueueSpec.PREFIX);
         return queue.blockedProducers() > 0 || queue.messages() > 0 || consumed
                 || BrokerSnapshotCache.throughput(queue.rates()) > 0;
     }

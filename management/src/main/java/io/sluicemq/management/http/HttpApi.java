@@ -69,7 +69,7 @@ public final class HttpApi {
         routes.addAll(new BindingHttpRoutes(broker).routes());
         routes.addAll(new ConnectionHttpRoutes(broker, snapshots, server.nodeName()).routes());
         routes.addAll(new FlowControlHttpRoutes(broker, snapshots, server).routes());
-        LinkHttpRoutes links = new LinkHttpRoutes(broker, server);
+        BridgeHttpRoutes links = new BridgeHttpRoutes(broker, server);
         routes.addAll(links.routes());
         routes.addAll(new XaHttpRoutes(broker).routes());
         routes.addAll(new FlowMapHttpRoutes(broker, snapshots, links).routes());

@@ -27,7 +27,7 @@ final class BrokerMetrics {
 
     static final List<MetricDefinition> ALL = Stream.of(
             broker(), messages(), producers(), memory(), slowConsumers(), clients(), loops(), journal(), queues(),
-            addresses(), StoredPolicyMetrics.ALL, LinkMetrics.ALL, ClusterMetrics.ALL).flatMap(List::stream).toList();
+            addresses(), StoredPolicyMetrics.ALL, BridgeMetrics.ALL, ClusterMetrics.ALL).flatMap(List::stream).toList();
 
     private BrokerMetrics() {}
 

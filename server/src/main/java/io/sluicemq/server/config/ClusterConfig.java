@@ -1,7 +1,7 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.link.LinkTlsConfig;
-import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.bridge.BridgeTlsConfig;
+import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.cluster.ClusterOptions;
 import io.sluicemq.transport.TlsServerContext;
 import java.util.Map;
@@ -16,9 +16,9 @@ import java.util.Map;
 public record ClusterConfig(
         ClusterOptions options,
         ClusterConfigKeys.FollowerClients followerClients,
-        Map<String, LinkUrl> clientUris,
+        Map<String, BridgeUrl> clientUris,
         TlsServerContext serverTls,
-        LinkTlsConfig clientTls) {
+        BridgeTlsConfig clientTls) {
 
     public ClusterOptions.NodeAddress ownAddress() {
         return options.nodes().get(options.node());

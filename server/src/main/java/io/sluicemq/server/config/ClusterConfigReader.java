@@ -1,7 +1,7 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.link.LinkTlsConfig;
-import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.bridge.BridgeTlsConfig;
+import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
@@ -41,11 +41,11 @@ public final class ClusterConfigReader {
     private final ConfigValues section;
     private final List<ConfigProblem> problems = new ArrayList<>();
     private final Map<String, NodeAddress> nodes = new LinkedHashMap<>();
-    private final Map<String, LinkUrl> clientUris = new LinkedHashMap<>();
+    private final Map<String, BridgeUrl> clientUris = new LinkedHashMap<>();
     private final Map<HostPort, String> usedPorts = new HashMap<>();
     private ClusterOptions.MutualTls mutualTls;
     private TlsServerContext serverTls;
-    private LinkTlsConfig clientTls = LinkTlsConfig.DEFAULT;
+    private BridgeTlsConfig clientTls = BridgeTlsConfig.DEFAULT;
 
     private ClusterConfigReader(ConfigValues root) {
         this.root = root;
@@ -120,7 +120,7 @@ public final class ClusterConfigReader {
                 port,
                 readPort(key, node, ClusterConfigKeys.TRANSFER_PORT, port + 1),
                 readPort(key, node, ClusterConfigKeys.FORWARD_PORT, port + 2)));
-        node.find(ClusterConfigKeys.CLIENT_URI).flatMap(LinkUrl::parse).ifPresent(uri -> clientUris.put(name, uri));
+        node.find(ClusterConfigKeys.CLIENT_URI).flatMap(BridgeUrl::parse).ifPresent(uri -> clientUris.put(name, uri));
         if (!clientUris.containsKey(name)
                 && section.get(ClusterConfigKeys.FOLLOWER_CLIENTS) == FollowerClients.REDIRECT) {
             report(node.location(), key, "has no 'client-uri', which follower-clients: redirect requires");
@@ -151,7 +151,7 @@ public final class ClusterConfigReader {
             serverTls = TlsServerContext.read(
                     certificate, key, ca, TlsServerContext.ClientAuth.REQUIRED, TlsServerContext.Version.V1_3);
             X509Certificate[] chain = PemFiles.certificates(Part.CERTIFICATE, certificate);
-            clientTls = new LinkTlsConfig(
+            clientTls = new BridgeTlsConfig(
                     List.of(PemFiles.certificates(Part.CLIENT_CA, ca)),
                     List.of(chain),
                     PemFiles.privateKey(key, chain[0].getPublicKey()),
@@ -170,7 +170,7 @@ public final class ClusterConfigReader {
         }
     }
 
-    private static ClusterOptions.MutualTls managers(LinkTlsConfig tls) throws GeneralSecurityException, IOException {
+    private static ClusterOptions.MutualTls managers(BridgeTlsConfig tls) throws GeneralSecurityException, IOException {
         char[] password = {};
         KeyStore identity = emptyKeyStore();
         identity.setKeyEntry("node", tls.key(), password, tls.chain().toArray(X509Certificate[]::new));

@@ -72,15 +72,15 @@ public final class ServerConfigKeys {
             AddressConfigKeys.ADDRESS_SETTINGS,
             AddressConfigKeys.TOPICS,
             VhostConfigKeys.VIRTUAL_HOST_LIMITS,
-            LinkConfigKeys.BRIDGES,
-            LinkConfigKeys.FEDERATIONS,
+            BridgeConfigKeys.BRIDGES,
+            BridgeConfigKeys.FEDERATIONS,
             ClusterConfigKeys.CLUSTER);
 
     /** The entries that a reload applies; all others require a restart. */
     public static final List<ConfigEntry> RELOADABLE =
             List.of(VIRTUAL_HOSTS, AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS,
                     VhostConfigKeys.VIRTUAL_HOST_LIMITS, UserConfigKeys.USERS, UserConfigKeys.USERS_FILE,
-                    DeclarationConfigKeys.DECLARATIONS, LinkConfigKeys.BRIDGES, LinkConfigKeys.FEDERATIONS);
+                    DeclarationConfigKeys.DECLARATIONS, BridgeConfigKeys.BRIDGES, BridgeConfigKeys.FEDERATIONS);
 
     private ServerConfigKeys() {}
 }

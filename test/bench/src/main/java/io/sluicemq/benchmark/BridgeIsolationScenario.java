@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.concurrent.Future;
 
 /** The case of AMQ-3331: Q2 fills up on broker B, and Q1 on the same bridge must be unaffected. */
-record BridgeIsolationScenario(LinkedSluiceMq a, LinkedSluiceMq b, LinkResults results, int repeats) {
+record BridgeIsolationScenario(BridgedSluiceMq a, BridgedSluiceMq b, BridgeResults results, int repeats) {
 
     static final String CONFIG_B =
             "address-settings: [{match: '*.q2', max-size-messages: 500, address-full-policy: block}]";
@@ -17,7 +17,7 @@ record BridgeIsolationScenario(LinkedSluiceMq a, LinkedSluiceMq b, LinkResults r
 
     static String configA(int portB) {
         return "bridges: " + DISPATCH_TYPES.stream()
-                .map(type -> LinkedSluiceMq.entry(type, portB,
+                .map(type -> BridgedSluiceMq.entry(type, portB,
                         "queues: ['" + type + ".*'], remote-dispatch-type: " + type))
                 .toList();
     }
@@ -27,27 +27,27 @@ record BridgeIsolationScenario(LinkedSluiceMq a, LinkedSluiceMq b, LinkResults r
                 "Q1 per second, Q2 full", "Relative to Q2 empty");
         for (String type : DISPATCH_TYPES) {
             List<Double> ratios = new ArrayList<>();
-            for (LinkJmsClient.SendMode mode : LinkJmsClient.SendMode.values()) {
+            for (BridgeJmsClient.SendMode mode : BridgeJmsClient.SendMode.values()) {
                 ratios.addAll(measure(type, mode));
             }
-            results.require(LinkResults.median(ratios) >= 0.9, type + ": Q1 keeps 90% of its rate");
+            results.require(BridgeResults.median(ratios) >= 0.9, type + ": Q1 keeps 90% of its rate");
         }
     }
 
     /** Returns Q1's rates while Q2 is full, each relative to the mean of the rates before and after. */
-    private List<Double> measure(String type, LinkJmsClient.SendMode mode) throws Exception {
+    private List<Double> measure(String type, BridgeJmsClient.SendMode mode) throws Exception {
         String q1 = type + ".q1";
         String q2 = type + ".q2";
         List<Double> rates = new ArrayList<>();
         List<Double> ratios = new ArrayList<>();
         String split = "";
-        try (LinkJmsClient fast = new LinkJmsClient(b, q1, LinkJmsClient.DEFAULT_PREFETCH);
-                LinkJmsClient stalled = new LinkJmsClient(b, q2, LinkJmsClient.DEFAULT_PREFETCH)) {
+        try (BridgeJmsClient fast = new BridgeJmsClient(b, q1, BridgeJmsClient.DEFAULT_PREFETCH);
+                BridgeJmsClient stalled = new BridgeJmsClient(b, q2, BridgeJmsClient.DEFAULT_PREFETCH)) {
             double before = rate(fast, q1, mode);
             for (int i = 0; i < repeats; i++) {
-                LinkJmsClient.send(a, mode, MESSAGES, q2, q1);
+                BridgeJmsClient.send(a, mode, MESSAGES, q2, q1);
                 fast.receiveInOrder(MESSAGES);
-                LinkResults.await(q2 + " is full", () -> b.messages(q2) >= LIMIT && a.hasLink(q2, "no-room"));
+                BridgeResults.await(q2 + " is full", () -> b.messages(q2) >= LIMIT && a.hasLink(q2, "no-room"));
                 rates.add(rate(fast, q1, mode));
                 split = a.messages(q2) + " : " + b.messages(q2);
                 results.require(split.equals((MESSAGES - LIMIT) + " : " + LIMIT),
@@ -57,21 +57,21 @@ record BridgeIsolationScenario(LinkedSluiceMq a, LinkedSluiceMq b, LinkResults r
                 ratios.add(2 * rates.getLast() / (before + after));
                 before = after;
             }
-            LinkResults.await("the queues are empty",
+            BridgeResults.await("the queues are empty",
                     () -> a.messages(q1) + a.messages(q2) + b.messages(q1) + b.messages(q2) == 0);
         }
-        results.row(type, mode, MESSAGES, split, MESSAGES, Math.round(LinkResults.median(rates)),
-                LinkResults.median(ratios));
+        results.row(type, mode, MESSAGES, split, MESSAGES, Math.round(BridgeResults.median(rates)),
+                BridgeResults.median(ratios));
         return ratios;
     }
 
-    private double rate(LinkJmsClient consumer, String queue, LinkJmsClient.SendMode mode) throws Exception {
+    private double rate(BridgeJmsClient consumer, String queue, BridgeJmsClient.SendMode mode) throws Exception {
         long start = System.nanoTime();
-        Future<Double> seconds = LinkResults.inBackground(() -> {
+        Future<Double> seconds = BridgeResults.inBackground(() -> {
             consumer.receiveInOrder(RATE_MESSAGES);
-            return LinkResults.secondsSince(start);
+            return BridgeResults.secondsSince(start);
         });
-        LinkJmsClient.send(a, mode, RATE_MESSAGES, queue);
+        BridgeJmsClient.send(a, mode, RATE_MESSAGES, queue);
         return RATE_MESSAGES / seconds.get();
     }
 }

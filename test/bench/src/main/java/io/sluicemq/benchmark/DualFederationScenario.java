@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.concurrent.Future;
 
 /** The case of ARTEMIS-4314: two brokers federate a queue from each other, and broker A holds a backlog. */
-record DualFederationScenario(LinkedNode a, LinkedNode b, LinkResults results, int prefetch, int repeats) {
+record DualFederationScenario(BridgedNode a, BridgedNode b, BridgeResults results, int prefetch, int repeats) {
 
     /** A queue that is not federated. */
     private static final String LOCAL = "local";
@@ -22,7 +22,7 @@ record DualFederationScenario(LinkedNode a, LinkedNode b, LinkResults results, i
     /** Idle times are percentages; the drain time is infinite beyond the limit. */
     record Outcome(long crossedBack, double idleA, double idleB, long leftOnB, boolean returned, double drainSeconds) {
 
-        void check(LinkResults results) {
+        void check(BridgeResults results) {
             results.require(crossedBack == 0, "no message crosses twice while both sides consume");
             results.require(Math.abs(idleB - idleA) <= 5, "the consumers' idle times are within 5 points");
             results.require(leftOnB <= 50, "at most 50 messages are left on B");
@@ -31,14 +31,14 @@ record DualFederationScenario(LinkedNode a, LinkedNode b, LinkResults results, i
         }
     }
 
-    static void printHeading(LinkResults results) {
+    static void printHeading(BridgeResults results) {
         results.table("Federation", "Crossings per consumed message", "Crossed back", "B idle, %", "A idle, %",
                 "Left on B", "Returned to A", "Drain from B, s", "Local drain, s");
     }
 
     Outcome run(String label, String queue) throws Exception {
         double local = medianDrainSeconds(a, LOCAL);
-        LinkJmsClient.send(a, LinkJmsClient.SendMode.TRANSACTED, MESSAGES, queue);
+        BridgeJmsClient.send(a, BridgeJmsClient.SendMode.TRANSACTED, MESSAGES, queue);
         long startA = a.arrivals(queue);
         long startB = b.arrivals(queue);
         List<Integer> consumed = Collections.synchronizedList(new ArrayList<>());
@@ -47,9 +47,9 @@ record DualFederationScenario(LinkedNode a, LinkedNode b, LinkResults results, i
         double crossings;
         long crossedBack;
         long left;
-        try (LinkJmsClient onA = new LinkJmsClient(a, queue, prefetch)) {
-            try (LinkJmsClient onB = new LinkJmsClient(b, queue, prefetch)) {
-                Future<Double> other = LinkResults.inBackground(() -> consumeSlowly(onA, consumed));
+        try (BridgeJmsClient onA = new BridgeJmsClient(a, queue, prefetch)) {
+            try (BridgeJmsClient onB = new BridgeJmsClient(b, queue, prefetch)) {
+                Future<Double> other = BridgeResults.inBackground(() -> consumeSlowly(onA, consumed));
                 idleB = consumeSlowly(onB, consumed);
                 idleA = other.get();
                 crossedBack = a.arrivals(queue) - startA;
@@ -67,7 +67,7 @@ record DualFederationScenario(LinkedNode a, LinkedNode b, LinkResults results, i
     }
 
     /** Returns the percentage of the time after the first message that the consumer spent waiting. */
-    private static double consumeSlowly(LinkJmsClient consumer, List<Integer> consumed) throws Exception {
+    private static double consumeSlowly(BridgeJmsClient consumer, List<Integer> consumed) throws Exception {
         int number = consumer.receive(System.nanoTime() + DRAIN_LIMIT.toNanos());
         long start = System.nanoTime();
         double busy = 0;
@@ -75,12 +75,12 @@ record DualFederationScenario(LinkedNode a, LinkedNode b, LinkResults results, i
             long received = System.nanoTime();
             consumed.add(number);
             Thread.sleep(WORK_PER_MESSAGE);
-            busy += LinkResults.secondsSince(received);
+            busy += BridgeResults.secondsSince(received);
         }
-        return 100 * (1 - busy / LinkResults.secondsSince(start));
+        return 100 * (1 - busy / BridgeResults.secondsSince(start));
     }
 
-    private static void consumeRest(LinkJmsClient consumer, List<Integer> consumed) throws JMSException {
+    private static void consumeRest(BridgeJmsClient consumer, List<Integer> consumed) throws JMSException {
         long deadline = System.nanoTime() + DRAIN_LIMIT.toNanos();
         while (consumed.size() < MESSAGES) {
             int number = consumer.receive(deadline);
@@ -92,18 +92,18 @@ record DualFederationScenario(LinkedNode a, LinkedNode b, LinkResults results, i
     }
 
     /** Repeats the measurement only while the total stays within half the limit. */
-    private double medianDrainSeconds(LinkedNode node, String queue) throws JMSException {
+    private double medianDrainSeconds(BridgedNode node, String queue) throws JMSException {
         List<Double> samples = new ArrayList<>();
         for (double total = 0; samples.size() < repeats && 2 * total < DRAIN_LIMIT.toSeconds();
                 total += samples.getLast()) {
-            LinkJmsClient.send(a, LinkJmsClient.SendMode.TRANSACTED, MESSAGES, queue);
+            BridgeJmsClient.send(a, BridgeJmsClient.SendMode.TRANSACTED, MESSAGES, queue);
             List<Integer> consumed = new ArrayList<>();
             long start = System.nanoTime();
-            try (LinkJmsClient consumer = new LinkJmsClient(node, queue, prefetch)) {
+            try (BridgeJmsClient consumer = new BridgeJmsClient(node, queue, prefetch)) {
                 consumeRest(consumer, consumed);
-                samples.add(consumed.size() == MESSAGES ? LinkResults.secondsSince(start) : Double.POSITIVE_INFINITY);
+                samples.add(consumed.size() == MESSAGES ? BridgeResults.secondsSince(start) : Double.POSITIVE_INFINITY);
             }
         }
-        return LinkResults.median(samples);
+        return BridgeResults.median(samples);
     }
 }

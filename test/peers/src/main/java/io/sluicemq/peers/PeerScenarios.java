@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.api.link.LinkState;
-import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.bridge.BridgeStatus;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSConsumer;
 import jakarta.jms.JMSContext;
@@ -67,13 +67,13 @@ final class PeerScenarios {
         return all;
     }
 
-    private LinkedBroker link(String list, String queue, String keys) throws Exception {
+    private BridgedBroker link(String list, String queue, String keys) throws Exception {
         peer.declare(queue);
-        return new LinkedBroker(peer, list, "guest", "queues: [" + queue + "], " + keys);
+        return new BridgedBroker(peer, list, "guest", "queues: [" + queue + "], " + keys);
     }
 
     private void federate(String queue, String window) throws Exception {
-        try (LinkedBroker link = link("federations", queue, "consumer-window-size: " + window)) {
+        try (BridgedBroker link = link("federations", queue, "consumer-window-size: " + window)) {
             send(link.remote, peer.queueAddress(queue));
             expect(link, consumer(link.local, queue), index -> true);
             link.local.close();
@@ -87,7 +87,7 @@ final class PeerScenarios {
     }
 
     private void leaveBacklog() throws Exception {
-        try (LinkedBroker link = link("federations", "backlog", "consumer-window-size: 0")) {
+        try (BridgedBroker link = link("federations", "backlog", "consumer-window-size: 0")) {
             send(link.remote, peer.queueAddress("backlog"));
             try (JMSConsumer consumer = consumer(link.local, "backlog")) {
                 next(link, consumer);
@@ -100,7 +100,7 @@ final class PeerScenarios {
     }
 
     private void select() throws Exception {
-        try (LinkedBroker link = link("federations", "selected", "consumer-window-size: 0")) {
+        try (BridgedBroker link = link("federations", "selected", "consumer-window-size: 0")) {
             send(link.remote, peer.queueAddress("selected"));
             JMSConsumer selecting = link.local.createConsumer(link.local.createQueue("selected"), "n >= 100");
             if (peer.appliesSelectors()) {
@@ -115,7 +115,7 @@ final class PeerScenarios {
 
     /** Credit is revoked while messages are in flight. */
     private void churn() throws Exception {
-        try (LinkedBroker link = link("federations", "churn", "remote-virtual-host: " + peer.virtualHost())) {
+        try (BridgedBroker link = link("federations", "churn", "remote-virtual-host: " + peer.virtualHost())) {
             send(link.remote, peer.queueAddress("churn"));
             List<Integer> received = new ArrayList<>();
             while (received.size() < MESSAGES) {
@@ -130,7 +130,7 @@ final class PeerScenarios {
     }
 
     private void oversized() throws Exception {
-        try (LinkedBroker link = link("federations", "oversized", "consumer-window-size: 0")) {
+        try (BridgedBroker link = link("federations", "oversized", "consumer-window-size: 0")) {
             String address = peer.queueAddress("oversized");
             link.remote.createProducer().send(link.remote.createQueue(address), new byte[3 << 20]);
             send(link.remote, address);
@@ -146,12 +146,12 @@ final class PeerScenarios {
     private void fullQueue() throws Exception {
         String queue = PeerBroker.LIMITED_QUEUE;
         int count = 3 * PeerBroker.LIMIT;
-        try (LinkedBroker link = link("bridges", queue, "forward: always, prefetch-size: 5")) {
+        try (BridgedBroker link = link("bridges", queue, "forward: always, prefetch-size: 5")) {
             for (int i = 0; i < count; i++) {
                 link.local.createProducer().send(link.local.createQueue(queue), "message " + i);
             }
             link.awaitStatus(status -> assertThat(status.links())
-                    .anyMatch(each -> each.state() == LinkState.REFUSED || each.state() == LinkState.NO_ROOM));
+                    .anyMatch(each -> each.state() == BridgeState.REFUSED || each.state() == BridgeState.NO_ROOM));
 
             JMSConsumer consumer = consumer(link.remote, peer.queueAddress(queue));
             Set<String> received = new HashSet<>();
@@ -162,20 +162,20 @@ final class PeerScenarios {
     }
 
     private void bridge(String type) throws Exception {
-        try (LinkedBroker link =
+        try (BridgedBroker link =
                 link("bridges", type, "forward: always, prefetch-size: 10, remote-dispatch-type: " + type)) {
             send(link.local, type);
             expect(link, consumer(link.remote, peer.queueAddress(type)), index -> true);
             link.awaitStatus(status -> {
                 assertThat(status.sent()).isEqualTo(MESSAGES);
-                assertThat(status.links()).extracting(LinkStatus.Destination::unsettled).containsExactly(0L);
+                assertThat(status.links()).extracting(BridgeStatus.Destination::unsettled).containsExactly(0L);
             });
         }
     }
 
     private void relay() throws Exception {
-        try (LinkedBroker source = link("bridges", "relayed", "forward: always");
-                LinkedBroker sink = new LinkedBroker(peer, "federations", "guest", "queues: [relayed]")) {
+        try (BridgedBroker source = link("bridges", "relayed", "forward: always");
+                BridgedBroker sink = new BridgedBroker(peer, "federations", "guest", "queues: [relayed]")) {
             source.local.createProducer().send(source.local.createQueue("relayed"), "via the peer");
 
             assertThat(next(sink, consumer(sink.local, "relayed")).getBody(String.class)).isEqualTo("via the peer");
@@ -184,8 +184,8 @@ final class PeerScenarios {
 
     private void bridgeTopic() throws Exception {
         peer.declare("news");
-        try (LinkedBroker link =
-                new LinkedBroker(peer, "bridges", "guest", "topics: [news, unheard], forward: always")) {
+        try (BridgedBroker link =
+                new BridgedBroker(peer, "bridges", "guest", "topics: [news, unheard], forward: always")) {
             JMSConsumer subscriber = peer.hasSubscriptions()
                     ? link.remote.createConsumer(link.remote.createTopic(peer.topicAddress("news")))
                     : consumer(link.remote, peer.queueAddress("news"));
@@ -198,7 +198,7 @@ final class PeerScenarios {
     }
 
     private void federateTopic() throws Exception {
-        try (LinkedBroker link = new LinkedBroker(peer, "federations", "guest", "topics: [prices]")) {
+        try (BridgedBroker link = new BridgedBroker(peer, "federations", "guest", "topics: [prices]")) {
             JMSConsumer first = link.local.createConsumer(link.local.createTopic("prices"));
             JMSConsumer second = link.local.createConsumer(link.local.createTopic("prices"));
             link.awaitStatus(status -> assertThat(status.links()).anyMatch(each -> each.credit() > 0));
@@ -211,14 +211,14 @@ final class PeerScenarios {
     }
 
     private void convert() throws Exception {
-        try (LinkedBroker link = link("bridges", "converted", "forward: always")) {
+        try (BridgedBroker link = link("bridges", "converted", "forward: always")) {
             ConnectionFactory factory = new ConnectionFactory();
-            factory.setUri(link.broker.amqpUri(LinkedBroker.USER, LinkedBroker.USER, "/"));
+            factory.setUri(link.broker.amqpUri(BridgedBroker.USER, BridgedBroker.USER, "/"));
             byte[] body = {1, 2, 3};
             try (Connection connection = factory.newConnection()) {
                 AMQP.BasicProperties properties = new AMQP.BasicProperties.Builder()
                         .deliveryMode(2)
-                        .userId(LinkedBroker.USER)
+                        .userId(BridgedBroker.USER)
                         .correlationId("c1")
                         .expiration("600000")
                         .headers(Map.of("n", 5, "x-trace", "t", "nested", Map.of("a", List.of(1))))
@@ -238,13 +238,13 @@ final class PeerScenarios {
 
     private void missingQueue() throws Exception {
         peer.declare("present");
-        try (LinkedBroker link =
-                new LinkedBroker(peer, "bridges", "guest", "queues: [missing, present], forward: always")) {
+        try (BridgedBroker link =
+                new BridgedBroker(peer, "bridges", "guest", "queues: [missing, present], forward: always")) {
             send(link.local, "missing");
             send(link.local, "present");
             expect(link, consumer(link.remote, peer.queueAddress("present")), index -> true);
             link.awaitStatus(status -> assertThat(status.links()).anySatisfy(each -> {
-                assertThat(each.state()).isEqualTo(LinkState.REFUSED);
+                assertThat(each.state()).isEqualTo(BridgeState.REFUSED);
                 assertThat(each.reasons().toString()).contains("missing");
             }));
 
@@ -254,11 +254,11 @@ final class PeerScenarios {
     }
 
     private void refused(String password, String forward, String reason) throws Exception {
-        try (LinkedBroker link = new LinkedBroker(peer, "bridges", password, "queues: [kept], forward: " + forward)) {
+        try (BridgedBroker link = new BridgedBroker(peer, "bridges", password, "queues: [kept], forward: " + forward)) {
             link.local.createProducer().send(link.local.createQueue("kept"), "kept");
             link.awaitStatus(status -> {
                 assertThat(status.reason()).contains(reason).doesNotContain("hunter2");
-                assertThat(status.state()).isEqualTo(LinkState.REFUSED);
+                assertThat(status.state()).isEqualTo(BridgeState.REFUSED);
             });
             assertThat(next(link, consumer(link.local, "kept")).getBody(String.class)).isEqualTo("kept");
         }
@@ -272,7 +272,7 @@ final class PeerScenarios {
     }
 
     /** JMS guarantees order only within each delivery mode. */
-    private static void expect(LinkedBroker link, JMSConsumer consumer, IntPredicate wanted) throws JMSException {
+    private static void expect(BridgedBroker link, JMSConsumer consumer, IntPredicate wanted) throws JMSException {
         List<Integer> expected = IntStream.range(0, MESSAGES).filter(wanted).boxed().toList();
         List<Integer> received = new ArrayList<>();
         while (received.size() < expected.size()) {
@@ -298,8 +298,8 @@ final class PeerScenarios {
         return context.createConsumer(context.createQueue(queue));
     }
 
-    private static Message next(LinkedBroker link, JMSConsumer consumer) {
-        Message message = consumer.receive(LinkedBroker.TIMEOUT.toMillis());
+    private static Message next(BridgedBroker link, JMSConsumer consumer) {
+        Message message = consumer.receive(BridgedBroker.TIMEOUT.toMillis());
         if (message == null) {
             throw new AssertionError("Timeout waiting for a message: " + link.describe());
         }

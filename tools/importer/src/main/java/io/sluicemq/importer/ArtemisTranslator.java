@@ -111,7 +111,7 @@ final class ArtemisTranslator {
             }
         });
         settings.translate();
-        new ArtemisLinkTranslator(config, this, settings).translate();
+        new ArtemisBridgeTranslator(config, this, settings).translate();
     }
 
     /** Skips a setting for the management address, which the default broker.xml has. */

@@ -34,12 +34,12 @@ final class RabbitMqTranslator {
     private final ImportedConfig config;
     private final List<SourceNode> files;
     private final Map<String, OutputNode> users = new LinkedHashMap<>();
-    private final RabbitMqLinkTranslator links;
+    private final RabbitMqBridgeTranslator links;
 
     RabbitMqTranslator(ImportedConfig config, List<SourceNode> files) {
         this.config = config;
         this.files = files;
-        this.links = new RabbitMqLinkTranslator(config);
+        this.links = new RabbitMqBridgeTranslator(config);
     }
 
     private void each(String list, Consumer<SourceNode> translator) {
@@ -220,7 +220,7 @@ final class RabbitMqTranslator {
                 .put("pattern", pattern).put("apply-to", applyTo).put("priority", priority)
                 .put("definition", definition));
         if (list.equals("policies")) {
-            links.policy(new RabbitMqLinkTranslator.PolicyScope(host(source), pattern, applyTo, priority, keys));
+            links.policy(new RabbitMqBridgeTranslator.PolicyScope(host(source), pattern, applyTo, priority, keys));
         }
     }
 

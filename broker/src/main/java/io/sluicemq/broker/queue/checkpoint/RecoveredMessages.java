@@ -2,8 +2,8 @@ package io.sluicemq.broker.queue.checkpoint;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
+import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.DeadLetterMark;
-import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.IndexBlockCodec;
@@ -350,7 +350,7 @@ public final class RecoveredMessages {
         return count;
     }
 
-    public void onTransfers(LinkRecord.Transfers record) {
+    public void onTransfers(BridgeRecord.Transfers record) {
         if (transfers == null) {
             transfers = new RecoveredTransfers();
         }

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.checkpoint;
 
-import io.sluicemq.broker.journal.LinkRecord;
+import io.sluicemq.broker.journal.BridgeRecord;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -16,10 +16,10 @@ public final class RecoveredTransfers {
     private final Set<Long> released = new HashSet<>();
     private long lastNumber;
 
-    void apply(LinkRecord.Transfers record) {
+    void apply(BridgeRecord.Transfers record) {
         lastNumber = Math.max(lastNumber, record.lastNumber());
-        for (LinkRecord.NumberedPosition change : record.changes()) {
-            if (change.position() == LinkRecord.NumberedPosition.RELEASED) {
+        for (BridgeRecord.NumberedPosition change : record.changes()) {
+            if (change.position() == BridgeRecord.NumberedPosition.RELEASED) {
                 released.add(change.number());
             } else {
                 put(change.position(), new InDoubt(record.link(), record.peerNode(), change.number()));

@@ -2,7 +2,7 @@ package io.sluicemq.broker.queue.options;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
@@ -314,7 +314,7 @@ public record QueueOptions(
                 type.equals("quorum"),
                 RedeliveryBackoff.UNSET,
                 in.flag("no-local"),
-                LinkQueueSpec.linkOf(spec) == null ? in.filter("x-filter", filters) : new LinkQueueFilter(),
+                BridgeQueueSpec.linkOf(spec) == null ? in.filter("x-filter", filters) : new BridgeQueueFilter(),
                 in.identity("x-no-local"),
                 "at-least-once".equals(String.valueOf(spec.arguments().get("x-dead-letter-strategy"))),
                 in.text("qpid.group_header_key", null),

@@ -4,7 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LoopOwned;
@@ -85,14 +85,14 @@ final class Amqp10Handshake implements ConnectionHandshake {
     private final LoginSequence login;
     private final Amqp10Options options;
     private final PeerConnection.Acceptor acceptor;
-    private final Supplier<List<LinkUrl>> failoverServers;
+    private final Supplier<List<BridgeUrl>> failoverServers;
     private Step step = Step.HEADER;
     private boolean headerSent;
     private boolean openSent;
 
     Amqp10Handshake(
             Amqp10Connection connection, TransportConnection transport, Broker broker, Authenticator authenticator,
-            Amqp10Options options, PeerConnection.Acceptor acceptor, Supplier<List<LinkUrl>> failoverServers) {
+            Amqp10Options options, PeerConnection.Acceptor acceptor, Supplier<List<BridgeUrl>> failoverServers) {
         this.failoverServers = failoverServers;
         this.acceptor = acceptor;
         this.connection = connection;
@@ -338,7 +338,7 @@ final class Amqp10Handshake implements ConnectionHandshake {
             }
         }
         Map<Symbol, Object> properties = new LinkedHashMap<>(more == null ? Map.of() : more);
-        List<LinkUrl> servers = failoverServers.get();
+        List<BridgeUrl> servers = failoverServers.get();
         if (!servers.isEmpty() && remote.hasContainerId() && remote.getMaxFrameSize() >= MIN_FRAME_FOR_SERVER_LIST) {
             properties.put(FAILOVER_SERVER_LIST, servers.stream().map(Amqp10Redirect::describe).toList());
         }

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.transport.Protocol;
-import io.sluicemq.bridge.LinkEnvironment;
+import io.sluicemq.bridge.BridgeEnvironment;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat;
 import io.sluicemq.protocol.amqp10.terminus.TerminusOptions;
 import io.sluicemq.protocol.common.ProtocolContext;
@@ -28,7 +28,7 @@ public record Amqp10Provider(Supplier<Protocol> bridgeEngine) implements Protoco
         return bridgeEngine.get();
     }
 
-    /** Returns the options for the {@link LinkEnvironment}. */
+    /** Returns the options for the {@link BridgeEnvironment}. */
     public static Amqp10Options options(ProtocolSettings settings) {
         TerminusOptions termini = new TerminusOptions(
                 settings.autoCreateQueues(), settings.selectors(), () -> UUID.randomUUID().toString());

@@ -4,7 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Authenticator;
-import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.transport.Protocol;
@@ -27,10 +27,10 @@ import org.apache.qpid.protonj2.types.transport.Open;
 public final class Amqp10Redirect implements Protocol {
 
     private final Amqp10Protocol handshake;
-    private final Supplier<Optional<LinkUrl>> leader;
+    private final Supplier<Optional<BridgeUrl>> leader;
 
     public Amqp10Redirect(
-            Loop home, Authenticator authenticator, Amqp10Options options, Supplier<Optional<LinkUrl>> leader) {
+            Loop home, Authenticator authenticator, Amqp10Options options, Supplier<Optional<BridgeUrl>> leader) {
         this.leader = leader;
         this.handshake =
                 new Amqp10Protocol(new UnavailableBroker(home), authenticator, options, (open, user, transport) -> {
@@ -39,7 +39,7 @@ public final class Amqp10Redirect implements Protocol {
     }
 
     private Amqp10Exception redirect(Open open) {
-        Optional<LinkUrl> target = leader.get();
+        Optional<BridgeUrl> target = leader.get();
         if (target.isEmpty()) {
             return Amqp10Exception.connection(ConnectionError.CONNECTION_FORCED, "the cluster has no leader");
         }
@@ -52,7 +52,7 @@ public final class Amqp10Redirect implements Protocol {
     }
 
     /** The fields that identify a server, in a redirect and in {@code failover-server-list}. */
-    static Map<Symbol, Object> describe(LinkUrl server) {
+    static Map<Symbol, Object> describe(BridgeUrl server) {
         Map<Symbol, Object> fields = new LinkedHashMap<>();
         fields.put(Symbol.valueOf("network-host"), server.host());
         fields.put(Symbol.valueOf("port"), server.port());

@@ -3,7 +3,7 @@ package io.sluicemq.protocol.amqp10;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.link.SaslClientExchange;
+import io.sluicemq.api.bridge.SaslClientExchange;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;

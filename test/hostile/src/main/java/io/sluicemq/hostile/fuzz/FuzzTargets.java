@@ -7,13 +7,13 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.bridge.BridgeCodecRoundTrip;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.protocol.amqp010.message.Amqp010MessageFormat;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.conversion.PortableToAmqp091Converter;
-import io.sluicemq.bridge.LinkCodecRoundTrip;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
@@ -86,8 +86,8 @@ final class FuzzTargets {
         all.add(new FuzzTarget("codec-link-metadata", List.of(linkMetadata()), FuzzTargets::receiveForwarded));
         all.add(new FuzzTarget(
                 "codec-link-interests", texts("=x%2C=a.#%2Cd%2Cn1\n=%2C=%252C%2Ct%2Cn1%2Cn2"),
-                LinkCodecRoundTrip::interests));
-        all.add(new FuzzTarget("codec-link-demand", texts("n > 1%2Cn1%2Cn2,*,?%2Cn3"), LinkCodecRoundTrip::demand));
+                BridgeCodecRoundTrip::interests));
+        all.add(new FuzzTarget("codec-link-demand", texts("n > 1%2Cn1%2Cn2,*,?%2Cn3"), BridgeCodecRoundTrip::demand));
         all.add(sasl("codec-sasl-plain", "SaslPlainResponseParser", "\0guest\0guest"));
         all.add(sasl("codec-sasl-amqplain", "AmqplainResponseParser", "\5LOGINS\0\0\0\1a\bPASSWORDS\0\0\0\1b"));
         all.add(sasl("codec-sasl-scram-first", "ScramMessageParser$ClientFirst", "n,,n=a=2Cb,r=nonce"));

@@ -6,7 +6,7 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.bridge.BridgeState;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
@@ -124,10 +124,10 @@ class BridgeTest extends LinkedBrokers {
         Node a = start("a", entry("bridges", b.port(), keys));
         a.publish("q", 0, 20);
 
-        a.awaitLink("q", LinkState.NO_ROOM, "holds 5 of 5 messages", "holds 3 of 3 messages", "no consumers");
+        a.awaitLink("q", BridgeState.NO_ROOM, "holds 5 of 5 messages", "holds 3 of 3 messages", "no consumers");
         a.awaitReady("q", 12);
         c.consume("q", 1, true).awaitInOrder(20);
-        a.awaitLink("q", LinkState.FLOWING);
+        a.awaitLink("q", BridgeState.FLOWING);
     }
 
     @Test

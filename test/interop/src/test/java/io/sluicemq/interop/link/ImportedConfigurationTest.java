@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.api.link.LinkState;
-import io.sluicemq.interop.contract.CoreClient;
+import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.importer.ConfigImporter;
+import io.sluicemq.interop.contract.CoreClient;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.MessageConsumer;
@@ -142,7 +142,7 @@ class ImportedConfigurationTest extends LinkedBrokers {
                 producer.send(session.createQueue(queue), message);
             }
             eventually(() -> assertThat(a.status().links())
-                    .anyMatch(link -> link.queue().equals("Q2") && link.state() == LinkState.NO_ROOM));
+                    .anyMatch(link -> link.queue().equals("Q2") && link.state() == BridgeState.NO_ROOM));
         }
 
         fast.awaitInOrder(50);
@@ -167,7 +167,7 @@ class ImportedConfigurationTest extends LinkedBrokers {
 
         Subscriber stalled = b.consume("q", 5, false);
         stalled.awaitInOrder(5);
-        a.awaitLink("q", LinkState.NO_CAPACITY);
+        a.awaitLink("q", BridgeState.NO_CAPACITY);
         assertThat(b.status().received()).isBetween(5L, 15L);
 
         Subscriber fast = b.consume("q", 100, true);

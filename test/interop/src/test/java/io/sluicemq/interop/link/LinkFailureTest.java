@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.interop.amqp10.DisconnectingProxy;
 import io.sluicemq.testkit.LogCapture;
 import java.nio.ByteBuffer;
@@ -35,21 +35,21 @@ class LinkFailureTest extends LinkedBrokers {
         a.publish("q", 0, 5);
         String valid = entry("bridges", b.port(), STATIC);
 
-        assertFails(a, entry("bridges", 1, STATIC), LinkState.CONNECTING, "connection refused");
-        assertFails(a, valid.replace("amqp:", "amqps:"), LinkState.CONNECTING, "TLS");
-        assertFails(a, valid.replace("password: guest", "password: wrong"), LinkState.REFUSED, "authentication failed");
-        assertFails(a, valid.replace("user: guest", "user: app"), LinkState.REFUSED, "link: true");
-        assertFails(a, entry("bridges", b.port(), STATIC + ", remote-virtual-host: absent"), LinkState.REFUSED,
+        assertFails(a, entry("bridges", 1, STATIC), BridgeState.CONNECTING, "connection refused");
+        assertFails(a, valid.replace("amqp:", "amqps:"), BridgeState.CONNECTING, "TLS");
+        assertFails(a, valid.replace("password: guest", "password: wrong"), BridgeState.REFUSED, "authentication failed");
+        assertFails(a, valid.replace("user: guest", "user: app"), BridgeState.REFUSED, "link: true");
+        assertFails(a, entry("bridges", b.port(), STATIC + ", remote-virtual-host: absent"), BridgeState.REFUSED,
                 "absent");
-        assertFails(a, entry("bridges", a.port(), STATIC), LinkState.REFUSED, "to itself");
-        assertFails(a, entry("bridges", b.port(), STATIC + ", remote-address: /exchanges/x"), LinkState.REFUSED,
+        assertFails(a, entry("bridges", a.port(), STATIC), BridgeState.REFUSED, "to itself");
+        assertFails(a, entry("bridges", b.port(), STATIC + ", remote-address: /exchanges/x"), BridgeState.REFUSED,
                 "topics");
 
         a.reload(valid.replace("urls: [", "urls: ['amqp://127.0.0.1:1', "));
         b.declare("q").consume("q", 10, true).awaitInOrder(5);
     }
 
-    private void assertFails(Node node, String yaml, LinkState state, String reason) throws Exception {
+    private void assertFails(Node node, String yaml, BridgeState state, String reason) throws Exception {
         node.reload(yaml);
         node.awaitLink("q", state, reason);
         node.awaitReady("q", 5);
@@ -73,14 +73,14 @@ class LinkFailureTest extends LinkedBrokers {
             a.publish(queue, 0, 5);
         }
 
-        a.awaitLink("missing", LinkState.REFUSED, "no queue 'missing'");
-        a.awaitLink("denied", LinkState.REFUSED, "write", "denied");
+        a.awaitLink("missing", BridgeState.REFUSED, "no queue 'missing'");
+        a.awaitLink("denied", BridgeState.REFUSED, "write", "denied");
         b.awaitReady("other", 5);
 
         b.declare("missing").awaitReady("missing", 5);
         b.reload(yaml.formatted("'#'"));
         b.awaitReady("denied", 5);
-        a.awaitLink("denied", LinkState.FLOWING);
+        a.awaitLink("denied", BridgeState.FLOWING);
         assertLogged("amqp://", "Link refused for queue 'denied'", 1);
     }
 
@@ -90,7 +90,7 @@ class LinkFailureTest extends LinkedBrokers {
         Node a = start("a", entry("bridges", b.port(), STATIC));
         a.publish("q", 0, 30);
 
-        a.awaitLink("q", LinkState.REFUSED, "is full");
+        a.awaitLink("q", BridgeState.REFUSED, "is full");
         b.consume("q", 10, true).awaitInOrder(30);
     }
 
@@ -104,7 +104,7 @@ class LinkFailureTest extends LinkedBrokers {
         a.publish("q", 0, 100);
 
         b.consume("q", 100, true).awaitInOrder(100);
-        a.awaitLink("q", LinkState.REFUSED, "size limit of 262144");
+        a.awaitLink("q", BridgeState.REFUSED, "size limit of 262144");
         a.awaitReady(holder, 1);
         if (holder.equals("dead")) {
             assertThat(a.channel.basicGet(holder, true).getProps().getHeaders().get("x-death")).asString()
@@ -118,7 +118,7 @@ class LinkFailureTest extends LinkedBrokers {
         String yaml = "users: [{name: guest, password: guest, link: true, max-message-size: %s}]";
         Node b = start("b", yaml.formatted("none")).declare("q");
         Node a = start("a", entry("bridges", b.port(), STATIC));
-        a.awaitLink("q", LinkState.FLOWING);
+        a.awaitLink("q", BridgeState.FLOWING);
         b.reload(yaml.formatted("1KiB"));
 
         a.channel.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, new byte[2048]);
@@ -134,12 +134,12 @@ class LinkFailureTest extends LinkedBrokers {
     void shouldResolveLostAcknowledgementsAfterARestartEvenWithoutDemand() throws Exception {
         Node b = start("b", "").declare("q");
         Node a = loseAcknowledgements(b, "");
-        a.awaitLink("q", LinkState.IN_DOUBT);
+        a.awaitLink("q", BridgeState.IN_DOUBT);
         a.broker.stop();
 
         Node restarted = start("a", entry("bridges", b.port(), "queues: [q]"));
 
-        restarted.awaitLink("q", LinkState.NO_DEMAND);
+        restarted.awaitLink("q", BridgeState.NO_DEMAND);
         restarted.publish("q", 5, 10);
         b.consume("q", 10, true).awaitInOrder(10);
     }
@@ -155,7 +155,7 @@ class LinkFailureTest extends LinkedBrokers {
     @Test
     void shouldRequeueInDoubtMessagesOfARemovedEntry() throws Exception {
         Node a = loseAcknowledgements(start("b", "").declare("q"), "");
-        a.awaitLink("q", LinkState.IN_DOUBT);
+        a.awaitLink("q", BridgeState.IN_DOUBT);
 
         a.reload("");
 

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.testkit.LogCapture;
 import jakarta.jms.MessageConsumer;
@@ -47,7 +47,7 @@ class LinkLimitsTest extends LinkedBrokers {
         a.channel.queueDeclare("q", true, false, false, Map.of("x-dead-letter-exchange", ""));
         publishBytes(a, "q", 1, 2000);
 
-        a.awaitLink("q", LinkState.REFUSED, "stays in the queue");
+        a.awaitLink("q", BridgeState.REFUSED, "stays in the queue");
         a.awaitReady("q", 1);
     }
 
@@ -61,7 +61,7 @@ class LinkLimitsTest extends LinkedBrokers {
         Node a = start("a", entry("bridges", b.port(), STATIC + ", remote-dispatch-type: always-async"));
         a.publish("q", 0, 30);
 
-        a.awaitLink("q", LinkState.REFUSED);
+        a.awaitLink("q", BridgeState.REFUSED);
         b.consume("q", 10, true).awaitInOrder(30);
     }
 
@@ -92,7 +92,7 @@ class LinkLimitsTest extends LinkedBrokers {
         a.publish("q", 0, 50);
         publishBytes(a, "q", 16, 2 << 20);
         a.reload(entry("bridges", b.port(), STATIC));
-        a.awaitLink("q", LinkState.NO_ROOM);
+        a.awaitLink("q", BridgeState.NO_ROOM);
 
         a.publish("other", 0, 3000);
         b.consume("other", 100, true).awaitInOrder(3000);
@@ -102,14 +102,14 @@ class LinkLimitsTest extends LinkedBrokers {
     void shouldRefuseOnlyTheLinksAboveTheConnectionMemory() throws Exception {
         Node b = start("b", "limits: {connection-memory: 1MiB}").declare("q");
         Node a = start("a", entry("bridges", b.port(), "queues: [q, '#'], forward: always").replace("200ms", "5s"));
-        a.awaitLink("q", LinkState.FLOWING);
+        a.awaitLink("q", BridgeState.FLOWING);
         long connectedMillis = a.status().sinceMillis();
         for (int i = 0; i < 800; i++) {
             a.channel.queueDeclareNoWait("q" + i, false, false, false, null);
         }
         eventually(() -> assertThat(a.status().links())
                 .hasSize(801)
-                .noneMatch(link -> link.state() == LinkState.CONNECTING)
+                .noneMatch(link -> link.state() == BridgeState.CONNECTING)
                 .anyMatch(link -> link.reasons().toString().contains("connection-memory")));
 
         a.publish("q", 0, 20);
@@ -124,7 +124,7 @@ class LinkLimitsTest extends LinkedBrokers {
 
         start("a", entry("bridges", b.port(), STATIC)).publish("q", 0, 1);
 
-        b.awaitLink("q", LinkState.FLOWING, "max-hops (1)");
+        b.awaitLink("q", BridgeState.FLOWING, "max-hops (1)");
     }
 
     @Test
@@ -136,7 +136,7 @@ class LinkLimitsTest extends LinkedBrokers {
 
         b.declare("q").consume("q", 10, true);
 
-        b.awaitLink("q", LinkState.REFUSED);
+        b.awaitLink("q", BridgeState.REFUSED);
         a.awaitReady("q", 1);
     }
 
@@ -148,7 +148,7 @@ class LinkLimitsTest extends LinkedBrokers {
         Node a = start("a", entry("bridges", b.port(), STATIC + ", topics: [t]"));
         a.publish("q", 0, 100);
 
-        a.awaitLink("q", LinkState.NO_ROOM, "disk");
+        a.awaitLink("q", BridgeState.NO_ROOM, "disk");
         assertThat(b.channel.messageCount("q")).isLessThan(10);
 
         for (int i = 0; i < 50; i++) {

@@ -6,8 +6,8 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.api.link.LinkState;
-import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.config.StorageConfigKeys;
 import jakarta.jms.Session;
@@ -158,14 +158,14 @@ abstract class LinkedBrokers {
             eventually(() -> assertThat(channel.messageCount(queue)).as("%s", broker.links()).isEqualTo(count));
         }
 
-        LinkStatus status() {
-            List<LinkStatus> all = broker.links();
+        BridgeStatus status() {
+            List<BridgeStatus> all = broker.links();
             assertThat(all).isNotEmpty();
             return all.getFirst();
         }
 
         /** Waits until a link of the queue has this state, with reasons that contain the texts in order. */
-        void awaitLink(String queue, LinkState state, String... reasons) {
+        void awaitLink(String queue, BridgeState state, String... reasons) {
             eventually(() -> assertThat(status().links()).anySatisfy(link -> {
                 assertThat(link.queue()).isEqualTo(queue);
                 assertThat(link.state()).isEqualTo(state);

@@ -1,9 +1,11 @@
 package io.sluicemq.simulation.link;
 
-import io.sluicemq.api.link.LinkStatus;
-import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.Loop;
+import io.sluicemq.bridge.BridgeEngine;
+import io.sluicemq.bridge.BridgeEnvironment;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.engine.EngineInspector;
@@ -12,8 +14,6 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.Amqp10Options;
-import io.sluicemq.bridge.BrokerLinkEngine;
-import io.sluicemq.bridge.LinkEnvironment;
 import io.sluicemq.protocol.amqp10.terminus.TerminusOptions;
 import io.sluicemq.simulation.InvariantViolationError;
 import io.sluicemq.simulation.SimulatedMessageFormat;
@@ -42,22 +42,22 @@ final class SimulatedNode {
     final SimulatedDisk disk = new SimulatedDisk();
     final List<SimulatedSocket> sockets = new ArrayList<>();
     BrokerEngine engine;
-    LinkWorkload client;
+    BridgeWorkload client;
     /** Whether the journal's workers are suspended, so that nothing becomes durable. */
     boolean diskStalled;
 
-    private final LinkSimulation simulation;
+    private final BridgeSimulation simulation;
     private final RandomGenerator random;
     private final SimulationProfile profile;
     private final List<ManualLoop> loops = new ArrayList<>();
     private ManualLoopGroup group;
     private ManualWorkerScheduler workers;
     private Journal journal;
-    private BrokerLinkEngine links;
+    private BridgeEngine links;
     private AddressSettings limits = AddressSettings.NONE;
     private int names;
 
-    SimulatedNode(LinkSimulation simulation, int index) {
+    SimulatedNode(BridgeSimulation simulation, int index) {
         this.simulation = simulation;
         this.index = index;
         this.random = simulation.random;
@@ -83,7 +83,7 @@ final class SimulatedNode {
         BrokerConfig config = new BrokerConfig(List.of("/"), 4 * profile.memoryBytes(), nextName);
         engine = new BrokerEngine(config.withFormats(formats).withAddressSettings(limits), loops, store, state -> {});
         AnonymousLinkLogin login = new AnonymousLinkLogin();
-        links = new BrokerLinkEngine(new LinkEnvironment(
+        links = new BridgeEngine(new BridgeEnvironment(
                 engine,
                 engine.operations(null),
                 login,
@@ -94,7 +94,7 @@ final class SimulatedNode {
                 formats,
                 random.nextLong()));
         reloadLinks();
-        client = new LinkWorkload(simulation, this, simulation.pick(loops));
+        client = new BridgeWorkload(simulation, this, simulation.pick(loops));
     }
 
     /** Short timeouts end half-open connections soon, so that the links are up for most of a run. */
@@ -197,11 +197,11 @@ final class SimulatedNode {
             }
         }
         if (group.failures().count() == 0) {
-            CompletableFuture<List<LinkStatus>> status = links.status();
+            CompletableFuture<List<BridgeStatus>> status = links.status();
             for (int i = 0; i < 100 && !status.isDone(); i++) {
                 loops.forEach(ManualLoop::runIteration);
             }
-            for (LinkStatus entry : status.getNow(List.of())) {
+            for (BridgeStatus entry : status.getNow(List.of())) {
                 text.append("\n  " + entry.peer() + " " + entry.state() + " " + entry.reason());
                 entry.links().forEach(link -> text.append("\n    ").append(link));
             }

@@ -18,7 +18,7 @@ final class TransferLedger {
     /** One expected delivery. A topic message has one for each broker and route; a queue's message has one in all. */
     record Copy(long id, String queue, int broker, int hops) {}
 
-    private final LinkLayout layout;
+    private final BridgeLayout layout;
     private final List<Copy> confirmed = new ArrayList<>();
     /** The broker whose consumer holds each copy, until its acknowledgement is durable. */
     private final Map<Copy, Integer> holders = new HashMap<>();
@@ -29,7 +29,7 @@ final class TransferLedger {
     private long lastId;
     private long forwarded;
 
-    TransferLedger(LinkLayout layout) {
+    TransferLedger(BridgeLayout layout) {
         this.layout = layout;
     }
 
@@ -43,7 +43,7 @@ final class TransferLedger {
     }
 
     void onConfirmed(long id, String queue, int origin) {
-        if (!queue.equals(LinkLayout.SUBSCRIPTION)) {
+        if (!queue.equals(BridgeLayout.SUBSCRIPTION)) {
             confirmed.add(new Copy(id, queue, ANY, ANY));
             return;
         }
@@ -66,7 +66,7 @@ final class TransferLedger {
                 node.index,
                 path);
         forwarded += path.isEmpty() ? 0 : 1;
-        Copy copy = delivery.queue().equals(LinkLayout.SUBSCRIPTION)
+        Copy copy = delivery.queue().equals(BridgeLayout.SUBSCRIPTION)
                 ? new Copy(id, delivery.queue(), node.index, path.size())
                 : new Copy(id, delivery.queue(), ANY, ANY);
         boolean unique = holders.put(copy, node.index) == null && !removed.contains(copy);

@@ -14,7 +14,7 @@ class LinkMutationTest {
     private static final int MAX_SEEDS = 300;
     private static final int STEPS = 500;
 
-    private static final List<String> SEND_EARLY = List.of("LinkConsumer.whenDurable");
+    private static final List<String> SEND_EARLY = List.of("BridgeConsumer.whenDurable");
     private static final List<String> REPORT_EARLY =
             List.of("StreamMarkRegistry.handOver", "StreamMarkRegistry.whenDurable");
     private static final List<String> IGNORE_REFUSAL =
@@ -43,7 +43,7 @@ class LinkMutationTest {
 
     /** Tries many seeds, because the ones that reach a bug change with the broker's scheduling. */
     private static void assertDetects(String violation, List<String> mutations) throws Exception {
-        Method run = BROKER.loadClass(LinkSimulation.class.getName()).getMethod("run", long.class, int.class);
+        Method run = BROKER.loadClass(BridgeSimulation.class.getName()).getMethod("run", long.class, int.class);
         // Every ninth seed is a pair with a static bridge, which forwards the most per step.
         for (long seed = 0; seed < 9L * MAX_SEEDS; seed += 9) {
             if (runMutated(run, seed, mutations).matches("(?s)(" + violation + ").*")) {

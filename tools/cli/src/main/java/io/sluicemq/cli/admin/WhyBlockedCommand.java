@@ -95,7 +95,7 @@ public final class WhyBlockedCommand implements Callable<Integer> {
 
     private List<String> lines(JsonNode response) {
         AddressReport report = AddressReport.fromJson(response);
-        List<String> links = LinkReport.lines(response);
+        List<String> links = BridgeReport.lines(response);
         if (subject != null && !links.isEmpty() && report.addresses().isEmpty() && report.alarm() == null
                 && !response.has("cluster")) {
             return links;

@@ -1,0 +1,14 @@
+package io.sluicemq.api.bridge;
+
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One validated entry of {@code bridges} or {@code federations}. A reload reconnects an entry that is no longer equal.
+ *
+ * @param name unique across both lists
+ * @param virtualHost the local virtual host
+ * @param inDoubtTimeout how long messages may stay in doubt before they are released; null for no limit
+ */
+public record BridgeConfig(
+        String name, String virtualHost, BridgePeerConfig peer, BridgePolicy policy, @Nullable Duration inDoubtTimeout) {}

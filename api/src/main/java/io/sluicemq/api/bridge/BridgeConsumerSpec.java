@@ -1,0 +1,25 @@
+package io.sluicemq.api.bridge;
+
+import io.sluicemq.api.message.MessageFilter;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A consumer that forwards a queue's messages to another broker. It ranks below all local consumers and is exempt from
+ * exclusivity, the slow-consumer policy and delivery limits. Its deliveries are never pre-settled.
+ *
+ * @param link identifies the bridge or federation on this broker, across restarts
+ * @param sources the peer's demand, whose paths end with the peer; empty to forward without demand. Unless its
+ *     selectors are unknown, the peer also receives the messages that nothing else here can take, whatever their path.
+ * @param maxMessageBytes the limit on header plus body; a larger message is treated as rejected
+ * @param numbered whether journaled messages are forwarded exactly once; see {@link BridgeConsumerHandle#resolve}
+ */
+public record BridgeConsumerSpec(
+        String queue,
+        String link,
+        String peerNode,
+        List<DemandSource> sources,
+        int maxHops,
+        @Nullable MessageFilter filter,
+        long maxMessageBytes,
+        boolean numbered) {}

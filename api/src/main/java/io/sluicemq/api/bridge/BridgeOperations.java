@@ -1,0 +1,72 @@
+package io.sluicemq.api.bridge;
+
+import io.sluicemq.api.Callback;
+import io.sluicemq.base.LoopOwned;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The operations that bridges and federations need in addition to those of a client. They run with the permissions of
+ * their session, on its event loop, and everything that they open ends with that session.
+ */
+@LoopOwned
+public interface BridgeOperations {
+
+    /** Returns the node ID: the broker's persistent ID, a colon and the virtual host name. */
+    String nodeId();
+
+    /**
+     * Selects the users whose inbound streams this session may take over; initially none. Opening a stream of any other
+     * user fails with {@code AccessRefused}.
+     *
+     * @param revoked called on any event loop
+     */
+    void allowTakeoverFrom(Predicate<String> revoked);
+
+    /** Reports the demand of present and future queues, except exclusive, temporary and subscription queues. */
+    Watch watch(QueueWatchSpec spec, QueueListener listener);
+
+    /** Adds a link consumer. It replaces the queue's previous consumer for the same link, which is cancelled. */
+    void subscribe(BridgeConsumerSpec spec, BridgeConsumerTarget target, Callback<BridgeConsumerHandle> callback);
+
+    /**
+     * Opens the receiving end of a stream. A previous receiver is stopped, and the callback runs once its writes are
+     * durable. Fails with {@code LimitReached} if the user has too many streams.
+     *
+     * @param stream the sender's {@link BridgeConsumerHandle#streamId}; null if it does not number its messages
+     * @param queue the target queue; null to read only the high-water mark
+     * @param onReplaced runs if a later receiver takes over the stream
+     */
+    void receive(
+            @Nullable String stream, @Nullable String queue, Runnable onReplaced, Callback<InboundStream> callback);
+
+    /**
+     * Declares a link's queue and routes the peer's interests to it. When the session ends, only the durable interests
+     * remain, and a queue without any is deleted. Fails with {@code AccessRefused} if the user may not read a topic.
+     *
+     * @param interests the complete set; null to keep the known ones
+     */
+    void updateQueue(BridgeQueueSpec spec, @Nullable List<BridgeInterest> interests, Callback<@Nullable Void> callback);
+
+    /** Reports this broker's complete set of interests for the peer's queue, initially and after each change. */
+    Watch watchInterests(BridgeQueueSpec spec, Consumer<List<BridgeInterest>> listener);
+
+    /** Like {@link #receive}, for the peer's link queue. A message whose destination no longer exists is discarded. */
+    void receivePublished(
+            @Nullable String stream, BridgeQueueSpec spec, Runnable onReplaced, Callback<InboundStream> callback);
+
+    /** Receives the events of a watch. It is never called from within a call to the session. */
+    interface QueueListener {
+        /** Reports a new queue or a change, at most once per iteration of the queue's event loop. */
+        void onDemand(String queue, QueueDemand demand);
+
+        void onRemoved(String queue);
+    }
+
+    interface Watch {
+        /** Stops the events immediately. Idempotent. */
+        void close();
+    }
+}

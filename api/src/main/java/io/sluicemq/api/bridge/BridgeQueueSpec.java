@@ -1,0 +1,83 @@
+package io.sluicemq.api.bridge;
+
+import io.sluicemq.api.consumer.ConsumerOperations;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.TopologyOperations;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A queue in which the broker collects topic messages or replies for a peer.
+ *
+ * @param link see {@link BridgeConsumerSpec#link}
+ * @param peerNode null while the link has no connection
+ * @param pattern the topic pattern; null for replies
+ * @param topics selects the topics within the pattern; called on any event loop
+ * @param entryTopics selects the topics within any pattern of the link; called on any event loop
+ * @param always whether to collect messages without interest from the peer
+ */
+public record BridgeQueueSpec(
+        String queue,
+        String link,
+        @Nullable String peerNode,
+        int maxHops,
+        @Nullable String pattern,
+        Predicate<String> topics,
+        Predicate<String> entryTopics,
+        boolean always) {
+
+    /** The prefix of the queue's name. */
+    public static final String PREFIX = "amq.link.";
+
+    /** The queue argument that holds {@link #link}. */
+    public static final String ARGUMENT = "x-link";
+
+    /** Returns the link that owns a queue, or null for an ordinary queue. */
+    public static @Nullable String linkOf(TopologyOperations.QueueSpec queue) {
+        return queue.name().startsWith(PREFIX) && queue.arguments().get(ARGUMENT) instanceof CharSequence link
+                ? link.toString()
+                : null;
+    }
+
+    /** Returns the name of the temporary destination that a message is addressed to, or null. */
+    public static @Nullable String replyAddressOf(Message message) {
+        if (!message.exchange().isEmpty()) {
+            return message.exchange().startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX) ? message.exchange() : null;
+        }
+        String key = message.routingKey();
+        boolean temporary = key.startsWith(TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX)
+                || key.startsWith(ConsumerOperations.ReplyAddress.PREFIX);
+        return temporary ? key : null;
+    }
+
+    public boolean isForReplies() {
+        return pattern == null;
+    }
+
+    /** Tests a topic, whose name is the key in the topic exchange and otherwise the name of the exchange. */
+    public boolean includes(String exchange, String key) {
+        return !exchange.isEmpty()
+                && !exchange.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)
+                && topics.test(topicName(exchange, key));
+    }
+
+    /** Tests an additional routing key (CC), which may belong to another pattern of the link. */
+    public boolean allowsExtraKey(String exchange, String key) {
+        return entryTopics.test(topicName(exchange, key));
+    }
+
+    private static String topicName(String exchange, String key) {
+        return exchange.equals(AddressOperations.TOPIC_EXCHANGE) ? key : exchange;
+    }
+
+    /** Returns whether a message belongs in the queue, judged by its address and path. */
+    public boolean accepts(Message message) {
+        if (peerNode != null && message.path().contains(peerNode)) {
+            return false;
+        }
+        return isForReplies()
+                ? replyAddressOf(message) != null
+                : message.path().size() < maxHops && includes(message.exchange(), message.routingKey());
+    }
+}

@@ -1,0 +1,32 @@
+package io.sluicemq.api.bridge;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.base.LoopOwned;
+
+/** The receiving end of a link. It stores messages in order, each with its sequence number. */
+@LoopOwned
+public interface InboundStream {
+
+    /** Returns the highest number that was durable when the stream was opened; 0 if there is none. */
+    long highWaterMark();
+
+    /** Returns whether a full destination rejects messages, instead of only withholding credit. */
+    boolean mayReject();
+
+    /**
+     * Publishes a message and spends one message of the producer's credit. The caller seals the completion, which fails
+     * only if the message was not stored. After a failure all later messages of a named stream fail too.
+     *
+     * @param number above all earlier numbers; 0 if the message has none
+     */
+    void publish(Message message, long number, Completion completion, Producer producer);
+
+    /**
+     * Fails the messages that are not yet stored. Idempotent.
+     *
+     * @param forgetMark whether the sender has reported that nothing is in doubt
+     */
+    void close(boolean forgetMark);
+}

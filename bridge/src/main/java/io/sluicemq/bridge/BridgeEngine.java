@@ -1,0 +1,262 @@
+package io.sluicemq.bridge;
+
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.bridge.BridgeAdmin;
+import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.bridge.InDoubtMessages;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.protocol.amqp10.Amqp10Protocol;
+import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
+import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
+import io.sluicemq.protocol.amqp10.peer.PeerConnection;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.apache.qpid.protonj2.types.transport.AmqpError;
+import org.apache.qpid.protonj2.types.transport.ConnectionError;
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
+import org.apache.qpid.protonj2.types.transport.Open;
+
+/**
+ * Runs a broker's bridges and federations, and those that other brokers open to it. Callable from any thread; the
+ * lists of entries belong to the broker's home loop.
+ */
+public final class BridgeEngine implements BridgeAdmin {
+
+    private record PeerKey(String virtualHost, String user, String entry) {}
+
+    private final BridgeEnvironment environment;
+    private final Loop home;
+    private final Amqp10Protocol protocol;
+    private final StoredMessageCodec codec;
+    private final InDoubtReleaser inDoubt;
+    private final BridgeReports reports;
+    private final LoginRetryLimiter loginRetries = new LoginRetryLimiter();
+    private final Map<String, PeerDialer> configured = new LinkedHashMap<>();
+    private final Map<PeerKey, BridgedPeer> accepted = new LinkedHashMap<>();
+    /** The users of the configured entries' local sessions. */
+    private final SnapshotRef<List<String>> entryUsers = new SnapshotRef<>(List.of());
+    /** The latest change of configuration. Changes run one at a time. */
+    private CompletableFuture<Void> change = CompletableFuture.completedFuture(null);
+    private int nextLoop;
+    private boolean stopped;
+
+    public BridgeEngine(BridgeEnvironment environment) {
+        this.environment = environment;
+        this.home = environment.broker().homeLoop();
+        this.protocol = new Amqp10Protocol(
+                environment.broker(), environment.authenticator(), environment.options(), this::accept);
+        this.codec = new StoredMessageCodec(environment.formats());
+        this.inDoubt = new InDoubtReleaser(environment.broker());
+        this.reports = new BridgeReports(this, environment.admin());
+    }
+
+    /** Returns the AMQP 1.0 protocol for the listeners. It serves clients as well as other brokers. */
+    public Amqp10Protocol protocol() {
+        return protocol;
+    }
+
+    BridgeEnvironment environment() {
+        return environment;
+    }
+
+    StoredMessageCodec codec() {
+        return codec;
+    }
+
+    InDoubtReleaser inDoubt() {
+        return inDoubt;
+    }
+
+    void withLoginRetries(Consumer<LoginRetryLimiter> task) {
+        home.execute(() -> task.accept(loginRetries));
+    }
+
+    BridgeReports reports() {
+        return reports;
+    }
+
+    /** Returns whether a user, or the entry that it stands for, can no longer run links. */
+    boolean isRevoked(String user) {
+        return !entryUsers.get().contains(user) && environment.authenticator().isLinkAccessRevoked(user);
+    }
+
+    // ---- configured entries
+
+    /**
+     * Applies the configuration at startup or on reload. Unchanged entries stay connected, changed ones drain and
+     * reconnect, and the in-doubt messages of removed ones are requeued. The result does not wait for any connection.
+     */
+    public CompletableFuture<Void> apply(List<BridgeConfig> configs) {
+        return on(home, () -> {
+            change = change.exceptionally(reportedToItsCaller -> null)
+                    .thenCompose(done -> on(home, () -> stopOutdated(configs)))
+                    .thenCompose(done -> on(home, () -> start(configs)));
+            return change;
+        });
+    }
+
+    private CompletableFuture<Void> stopOutdated(List<BridgeConfig> configs) {
+        List<CompletableFuture<?>> steps = new ArrayList<>();
+        configured.forEach((name, dialer) -> {
+            if (!configs.contains(dialer.config())) {
+                boolean removed = configs.stream().noneMatch(config -> config.name().equals(name));
+                steps.add(on(dialer.loop(), () -> dialer.stop(removed)));
+            }
+        });
+        return allOf(steps);
+    }
+
+    private CompletableFuture<Void> start(List<BridgeConfig> configs) {
+        if (stopped) {
+            return CompletableFuture.completedFuture(null);
+        }
+        configured.values().removeIf(dialer -> !configs.contains(dialer.config()));
+        entryUsers.publish(
+                configs.stream().map(BridgeEntry::of).map(BridgeEntry::label).toList());
+        List<CompletableFuture<?>> steps = new ArrayList<>();
+        for (BridgeConfig config : configs) {
+            if (!configured.containsKey(config.name())) {
+                nextLoop = (nextLoop + 1) % environment.loops().size();
+                PeerDialer dialer = new PeerDialer(this, config, environment.loops().get(nextLoop));
+                configured.put(config.name(), dialer);
+                inDoubt.restartTimeout(dialer.entry());
+                steps.add(on(dialer.loop(), dialer::start));
+            }
+        }
+        environment.broker().retireLinkQueues(home, (virtualHost, queue) -> isObsolete(virtualHost, queue, configs));
+        steps.add(inDoubt.release(each -> isRemoved(each, configs), "the entry was removed"));
+        return allOf(steps);
+    }
+
+    private static boolean isObsolete(String virtualHost, TopologyOperations.QueueSpec queue,
+            List<BridgeConfig> configs) {
+        String link = BridgeQueueSpec.linkOf(queue);
+        return BridgeEntry.nameOf(link).equals(link)
+                && configs.stream().noneMatch(config -> config.virtualHost().equals(virtualHost)
+                        && new BridgedTopics(BridgeEntry.of(config)).uses(queue.name()));
+    }
+
+    private static boolean isRemoved(InDoubtMessages messages, List<BridgeConfig> configs) {
+        return BridgeEntry.nameOf(messages.link()).equals(messages.link())
+                && configs.stream().noneMatch(config -> config.name().equals(messages.link())
+                        && config.virtualHost().equals(messages.virtualHost()));
+    }
+
+    /** Drains and closes all connections to other brokers. Call before the broker stops. */
+    public CompletableFuture<Void> stop() {
+        return on(home, () -> {
+            stopped = true;
+            return stopAll(entries());
+        });
+    }
+
+    private static CompletableFuture<Void> stopAll(Stream<? extends RunningEntry> entries) {
+        return allOf(entries.map(entry -> on(entry.loop(), entry::stop)).toList());
+    }
+
+    private Stream<RunningEntry> entries() {
+        return Stream.concat(configured.values().stream(), accepted.values().stream());
+    }
+
+    // ---- entries of other brokers
+
+    private PeerConnection.Handler accept(Open open, UserPrincipal user, TransportConnection transport)
+            throws Amqp10Exception {
+        if (PeerDialect.of(open) != PeerDialect.SLUICEMQ) {
+            return null;
+        }
+        if (!user.access().get().link()) {
+            throw BridgedPeer.notPermitted(user);
+        }
+        BridgeEntry entry;
+        try {
+            entry = BridgeEntry.read(new LinkProperties(open.getProperties()));
+        } catch (IllegalArgumentException e) {
+            throw Amqp10Exception.connection(AmqpError.INVALID_FIELD, "invalid open frame: " + e.getMessage());
+        }
+        String address = transport.name().split(" -> ", -1)[0];
+        return new BridgedPeer(this, entry, transport.loop(), address, user, new AcceptedPeerListener(user.name()));
+    }
+
+    /** A peer may reconnect before this broker notices that its previous connection is dead. */
+    private final class AcceptedPeerListener implements BridgedPeer.Listener {
+
+        private final String user;
+        private PeerKey key;
+
+        AcceptedPeerListener(String user) {
+            this.user = user;
+        }
+
+        @Override
+        public boolean onOpened(BridgedPeer peer) {
+            key = new PeerKey(peer.session().virtualHost(), user, peer.entry().key());
+            home.execute(() -> {
+                BridgedPeer previous = accepted.put(key, peer);
+                if (previous != null) {
+                    previous.loop().execute(() -> previous.connection().close(new ErrorCondition(
+                            ConnectionError.CONNECTION_FORCED, "replaced by a new connection from the same broker")));
+                }
+            });
+            return true;
+        }
+
+        @Override
+        public void onClosed(BridgedPeer peer, String reason, boolean refused) {
+            home.execute(() -> {
+                accepted.remove(key, peer);
+                BridgedPeer successor = accepted.get(key);
+                if (successor != null) {
+                    successor.loop().execute(successor::resolveInDoubt);
+                }
+            });
+        }
+    }
+
+    // ---- administration
+
+    @Override
+    public CompletableFuture<List<BridgeStatus>> status() {
+        return reports.status();
+    }
+
+    @Override
+    public CompletableFuture<Long> release(String virtualHost, String name) {
+        return inDoubt.release(
+                each -> each.virtualHost().equals(virtualHost) && BridgeEntry.nameOf(each.link()).equals(name),
+                "requested by an operator");
+    }
+
+    /** @param outgoingQueue the only route to include; null for all routes */
+    CompletableFuture<List<BridgeReports.Snapshot>> snapshots(String outgoingQueue) {
+        return on(home, () -> {
+            List<CompletableFuture<BridgeReports.Snapshot>> parts = entries()
+                    .map(each -> on(each.loop(), () -> CompletableFuture.completedFuture(
+                            new BridgeReports.Snapshot(each.entry(), each.status(outgoingQueue)))))
+                    .toList();
+            return allOf(parts).thenApply(done -> parts.stream().map(CompletableFuture::resultNow).toList());
+        });
+    }
+
+    private static <T> CompletableFuture<T> on(Loop loop, Supplier<CompletableFuture<T>> task) {
+        CompletableFuture<Void> trigger = new CompletableFuture<>();
+        CompletableFuture<T> result = trigger.thenCompose(started -> task.get());
+        loop.execute(() -> trigger.complete(null));
+        return result;
+    }
+
+    private static CompletableFuture<Void> allOf(List<? extends CompletableFuture<?>> futures) {
+        return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new));
+    }
+}

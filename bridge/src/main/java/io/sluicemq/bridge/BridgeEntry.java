@@ -1,0 +1,104 @@
+package io.sluicemq.bridge;
+
+import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.bridge.BridgePolicy;
+import io.sluicemq.protocol.common.address.PublishDestination;
+import java.time.Duration;
+import org.apache.qpid.protonj2.types.Symbol;
+
+/**
+ * A bridge or federation as one of its two brokers sees it. The initiating broker sends it in its open frame.
+ *
+ * @param key identifies the entry on this broker across restarts: the name, plus the node of a peer's entry
+ * @param addressTemplate maps the initiator's queue names to the other broker's; null for the default
+ * @param inDoubtTimeout null for no limit
+ */
+record BridgeEntry(
+        String name,
+        String key,
+        boolean configuredHere,
+        BridgePolicy policy,
+        String addressTemplate,
+        Duration maxRetryInterval,
+        Duration inDoubtTimeout) {
+
+    static final String PLACEHOLDER = "{name}";
+
+    private static final String KEY_SEPARATOR = " from ";
+    private static final long MAX_MILLIS = Duration.ofDays(36_500).toMillis();
+    private static final Symbol NAME = LinkProperties.key("name");
+    private static final Symbol MODE = LinkProperties.key("mode");
+    private static final Symbol QUEUES = LinkProperties.key("queues");
+    private static final Symbol EXCLUDE = LinkProperties.key("exclude");
+    private static final Symbol TOPICS = LinkProperties.key("topics");
+    private static final Symbol DISPATCH = LinkProperties.key("dispatch-type");
+    private static final Symbol WINDOW = LinkProperties.key("window");
+    private static final Symbol PREFETCH = LinkProperties.key("prefetch");
+    private static final Symbol DUPLEX = LinkProperties.key("duplex");
+    private static final Symbol MAX_HOPS = LinkProperties.key("max-hops");
+    private static final Symbol ADDRESS = LinkProperties.key("address");
+    private static final Symbol RETRY = LinkProperties.key("max-retry-interval");
+    private static final Symbol IN_DOUBT = LinkProperties.key("in-doubt-timeout");
+
+    static BridgeEntry of(BridgeConfig config) {
+        return new BridgeEntry(
+                config.name(), config.name(), true, config.policy(), config.peer().addressTemplate(),
+                config.peer().maxRetryInterval(), config.inDoubtTimeout());
+    }
+
+    /** @throws IllegalArgumentException if a property is missing or invalid */
+    static BridgeEntry read(LinkProperties open) {
+        BridgePolicy policy = new BridgePolicy(
+                BridgePolicy.Mode.valueOf(open.name(MODE)), open.list(QUEUES), open.list(EXCLUDE), open.list(TOPICS),
+                BridgePolicy.DispatchType.valueOf(open.name(DISPATCH)), open.number(WINDOW, 0, Long.MAX_VALUE),
+                (int) open.number(PREFETCH, 1, 0xFFFF), open.flag(DUPLEX),
+                (int) open.number(MAX_HOPS, 1, Integer.MAX_VALUE));
+        if (!policy.topics().stream().allMatch(PublishDestination::fits)) {
+            throw new IllegalArgumentException("a topic pattern is too long");
+        }
+        return new BridgeEntry(
+                open.name(NAME), open.name(NAME) + KEY_SEPARATOR + open.name(LinkProperties.NODE), false, policy,
+                open.text(ADDRESS), Duration.ofMillis(open.number(RETRY, 0, MAX_MILLIS)),
+                open.text(IN_DOUBT) == null ? null : Duration.ofMillis(open.number(IN_DOUBT, 0, MAX_MILLIS)));
+    }
+
+    void write(LinkProperties open) {
+        open.put(NAME, name)
+                .put(MODE, policy.mode())
+                .putList(QUEUES, policy.queues())
+                .putList(EXCLUDE, policy.exclude())
+                .putList(TOPICS, policy.topics())
+                .put(DISPATCH, policy.dispatchType())
+                .put(WINDOW, policy.consumerWindowBytes())
+                .put(PREFETCH, policy.prefetchSize())
+                .put(DUPLEX, policy.duplex())
+                .put(MAX_HOPS, policy.maxHops())
+                .put(ADDRESS, addressTemplate)
+                .put(RETRY, maxRetryInterval.toMillis())
+                .put(IN_DOUBT, inDoubtTimeout == null ? null : inDoubtTimeout.toMillis());
+    }
+
+    static String nameOf(String key) {
+        int separator = key.indexOf(KEY_SEPARATOR);
+        return separator < 0 ? key : key.substring(0, separator);
+    }
+
+    /** Returns whether messages flow in this direction. */
+    boolean transfers(boolean outgoing) {
+        boolean fromInitiator = outgoing == configuredHere;
+        return policy.duplex() || fromInitiator != (policy.mode() == BridgePolicy.Mode.FEDERATION);
+    }
+
+    /** Returns whether the receiver attaches while it has demand, rather than the sender while its queue exists. */
+    boolean onDemand() {
+        return policy.mode() != BridgePolicy.Mode.BRIDGE_ALWAYS;
+    }
+
+    boolean pullsExcessCapacity() {
+        return policy.mode() == BridgePolicy.Mode.FEDERATION && policy.consumerWindowBytes() == 0;
+    }
+
+    String label() {
+        return policy.mode().kind() + " '" + name + "'";
+    }
+}

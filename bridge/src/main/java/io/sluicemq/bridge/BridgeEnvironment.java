@@ -1,0 +1,29 @@
+package io.sluicemq.bridge;
+
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.bridge.BridgeBroker;
+import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.bridge.SaslClientExchange;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.base.Loop;
+import io.sluicemq.protocol.amqp10.Amqp10Options;
+import java.util.List;
+
+/**
+ * The services that bridges and federations use.
+ *
+ * @param loops the event loops across which outbound connections are distributed
+ * @param formats the formats of the messages that a SluiceMQ peer may send
+ * @param jitterSeed makes retry intervals reproducible
+ */
+public record BridgeEnvironment(
+        BridgeBroker broker,
+        BrokerAdmin admin,
+        Authenticator authenticator,
+        Amqp10Options options,
+        List<? extends Loop> loops,
+        OutboundConnector connector,
+        SaslClientExchange.Factory sasl,
+        List<MessageFormat> formats,
+        long jitterSeed) {}

@@ -1,0 +1,493 @@
+package io.sluicemq.bridge;
+
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.blocking.BlockingEpisode.Subject;
+import io.sluicemq.api.bridge.BridgeOperations;
+import io.sluicemq.api.bridge.BridgePolicy;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.bridge.InDoubtMessages;
+import io.sluicemq.api.bridge.QueueDemand;
+import io.sluicemq.api.bridge.QueueWatchSpec;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
+import io.sluicemq.protocol.amqp10.peer.PeerConnection;
+import io.sluicemq.protocol.amqp10.peer.PeerLink;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.protocol.common.connection.ConnectionLogger;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.messaging.Target;
+import org.apache.qpid.protonj2.types.messaging.Terminus;
+import org.apache.qpid.protonj2.types.transport.AmqpError;
+import org.apache.qpid.protonj2.types.transport.Attach;
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
+import org.apache.qpid.protonj2.types.transport.Open;
+import org.apache.qpid.protonj2.types.transport.Role;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Runs one entry on one connection. Both brokers run the same code, and the entry determines who attaches. */
+@LoopOwned
+final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
+
+    private static final Logger LOG = LoggerFactory.getLogger(BridgedPeer.class);
+
+    /** How long an orderly stop waits for deliveries to be settled. */
+    private static final long DRAIN_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    /** Limits the routes that a peer can create by attaching links. */
+    private static final int MAX_ROUTES = 30_000;
+
+    /** Receives the life cycle of the connection, on its event loop. */
+    interface Listener {
+
+        /** Returns false if the connection should be closed instead of used. */
+        boolean onOpened(BridgedPeer peer);
+
+        /** Called once, when the connection is closed and all its links are released. */
+        void onClosed(BridgedPeer peer, String reason, boolean refused);
+    }
+
+    /** Several remote queues may send to one local queue, but a local queue has one outgoing route. */
+    private record RouteKey(String queue, String source) {
+
+        static RouteKey of(String queue, String remoteAddress, boolean outgoing) {
+            return new RouteKey(queue, outgoing ? null : remoteAddress);
+        }
+    }
+
+    /** The close condition with which the initiator announces that it will not reconnect. */
+    private static final Symbol ENTRY_REMOVED = LinkProperties.key("entry-removed");
+
+    private final BridgeEngine engine;
+    private final BridgeEntry entry;
+    private final Loop loop;
+    private final String address;
+    private final UserPrincipal user;
+    private final Listener listener;
+    private final BridgedQueueNames names;
+    private final ConnectionLogger log;
+    private final BridgeTimer drainTimeout;
+    private final SharedReceiveWindow window = new SharedReceiveWindow();
+    private final TopicRoutes topics = new TopicRoutes(this);
+    private final Map<RouteKey, QueueRoute> routes = new LinkedHashMap<>();
+    private final CompletableFuture<Void> closed = new CompletableFuture<>();
+    private final List<BridgeOperations.Watch> watches = new ArrayList<>();
+    private BrokerSession session;
+    private BridgeOperations operations;
+    private PeerConnection connection;
+    private PeerDialect dialect = PeerDialect.GENERIC;
+    private String node;
+    private long maxMessageBytes;
+    private boolean running;
+    /** Runs once the last route is removed. */
+    private Runnable afterRoutes;
+    private boolean closing;
+    private long openedMillis;
+    private long linkNames;
+    private long sent;
+    private long received;
+    private int fullRoutes;
+
+    /** @param address the peer's URL or socket address */
+    BridgedPeer(
+            BridgeEngine engine, BridgeEntry entry, Loop loop, String address, UserPrincipal user,
+            Listener listener) {
+        this.engine = engine;
+        this.entry = entry;
+        this.loop = loop;
+        this.address = address;
+        this.user = user;
+        this.listener = listener;
+        this.names = new BridgedQueueNames(entry);
+        this.log = new ConnectionLogger(loop, entry.label() + " with " + address, LOG,
+                (event, format, arguments) -> event.log(LOG, format, arguments));
+        this.drainTimeout = new BridgeTimer(loop);
+    }
+
+    // ---- state shared with routes and links
+
+    @Override
+    public BridgeEntry entry() {
+        return entry;
+    }
+
+    @Override
+    public Loop loop() {
+        return loop;
+    }
+
+    BridgeEngine engine() {
+        return engine;
+    }
+
+    BrokerSession session() {
+        return session;
+    }
+
+    BridgeOperations operations() {
+        return operations;
+    }
+
+    PeerConnection connection() {
+        return connection;
+    }
+
+    PeerDialect dialect() {
+        return dialect;
+    }
+
+    SharedReceiveWindow window() {
+        return window;
+    }
+
+    String node() {
+        return node;
+    }
+
+    long maxMessageBytes() {
+        return maxMessageBytes;
+    }
+
+    long sent() {
+        return sent;
+    }
+
+    long received() {
+        return received;
+    }
+
+    int fullRoutes() {
+        return fullRoutes;
+    }
+
+    void addFullRoutes(int delta) {
+        fullRoutes += delta;
+    }
+
+    BridgeEnvironment environment() {
+        return engine.environment();
+    }
+
+    boolean isRunning() {
+        return running;
+    }
+
+    boolean isForeign() {
+        return dialect != PeerDialect.SLUICEMQ;
+    }
+
+    boolean numbersMessages() {
+        return !isForeign() && entry.policy().dispatchType() != BridgePolicy.DispatchType.ALWAYS_ASYNC;
+    }
+
+    /** Returns a name that no other link between the two containers has, so that no link steals or resumes another. */
+    String newLinkName() {
+        return entry.name() + "/" + operations.nodeId() + "/" + openedMillis + "/" + ++linkNames;
+    }
+
+    MessageFilter compileSelector(String text) {
+        return environment().options().termini().selectors().apply(text);
+    }
+
+    void onTransferred(boolean outgoing) {
+        if (outgoing) {
+            sent++;
+        } else {
+            received++;
+        }
+    }
+
+    void log(LogEvent event, String format, Object... arguments) {
+        log.log(event, format, arguments);
+    }
+
+    /** Prefixes the peer's reasons with its address. */
+    List<String> attribute(List<String> reasons) {
+        List<String> lines = new ArrayList<>(LinkProperties.printable(reasons));
+        if (!lines.isEmpty()) {
+            lines.set(0, "on " + address + ", " + lines.getFirst());
+        }
+        return lines;
+    }
+
+    /** A peer that this broker connects to has no user here, and so is never told the names of consumers. */
+    CompletableFuture<List<String>> describeFullQueue(String queue) {
+        boolean monitor = !entry.configuredHere() && user.access().get().monitor();
+        return engine.reports().describeFullQueue(session.virtualHost(), queue, monitor);
+    }
+
+    /** Closes the connection if a reload has withdrawn the user's permission. */
+    void checkPermission() {
+        if (running && !user.access().get().link()) {
+            connection.close(notPermitted(user).error());
+        }
+    }
+
+    static Amqp10Exception notPermitted(UserPrincipal user) {
+        return Amqp10Exception.connection(
+                AmqpError.UNAUTHORIZED_ACCESS,
+                user + " has no permission to link brokers; set 'link: true' for the user on the accepting broker");
+    }
+
+    // ---- open
+
+    @Override
+    public Map<Symbol, Object> onSession(BrokerSession opened) {
+        session = opened;
+        operations = environment().broker().links(opened);
+        operations.allowTakeoverFrom(engine::isRevoked);
+        long limit = Math.min(environment().options().maxMessageBytes(), opened.maxMessageBytes());
+        LinkProperties properties = new LinkProperties()
+                .put(LinkProperties.NODE, operations.nodeId())
+                .put(LinkProperties.MAX_MESSAGE_BYTES, limit);
+        if (entry.configuredHere()) {
+            entry.write(properties);
+        }
+        return properties.map();
+    }
+
+    @Override
+    public void onOpenResponse(Open remote) {
+        dialect = PeerDialect.of(remote);
+    }
+
+    @Override
+    public void onOpened(PeerConnection opened, Open remote) {
+        connection = opened;
+        dialect = PeerDialect.of(remote);
+        openedMillis = loop.currentTimeMillis();
+        String refusal = identify(new LinkProperties(remote.getProperties()));
+        if (refusal != null) {
+            opened.close(new ErrorCondition(AmqpError.NOT_ALLOWED, refusal));
+        } else if (closing || !listener.onOpened(this)) {
+            opened.close(null);
+        } else {
+            running = true;
+            topics.start();
+            watchQueues();
+            resolveInDoubt();
+        }
+    }
+
+    /** Reads the peer's identity and limits; returns why the entry cannot run with it, or null. */
+    private String identify(LinkProperties open) {
+        if (isForeign()) {
+            node = address;
+            if (entry.policy().duplex()) {
+                return "'duplex: true' needs a SluiceMQ peer; set 'duplex: false'";
+            }
+            return entry.policy().mode() == BridgePolicy.Mode.BRIDGE_ON_DEMAND
+                    ? "'forward: on-demand' needs a SluiceMQ peer; set 'forward: always'"
+                    : null;
+        }
+        if (names.hasForeignAddress()) {
+            return "'remote-address' must name a queue on a SluiceMQ peer; use 'topics' to reach an exchange";
+        }
+        try {
+            node = open.name(LinkProperties.NODE);
+            maxMessageBytes = open.number(LinkProperties.MAX_MESSAGE_BYTES, 0, Long.MAX_VALUE);
+        } catch (IllegalArgumentException e) {
+            return "invalid open frame: " + e.getMessage();
+        }
+        return node.equals(operations.nodeId())
+                ? "cannot link a virtual host to itself; check the URL, and that the data directory is not a copy"
+                : null;
+    }
+
+    private void watchQueues() {
+        if (entry.transfers(true)) {
+            watch(QueueWatchSpec.Detail.EXISTENCE, this::onSourceChanged);
+        }
+        if (entry.transfers(false) && entry.onDemand()) {
+            watch(
+                    entry.pullsExcessCapacity() ? QueueWatchSpec.Detail.CAPACITY : QueueWatchSpec.Detail.CONSUMERS,
+                    (queue, demand) -> route(queue, names.remoteAddress(queue, dialect), false).setDemand(demand));
+        }
+    }
+
+    private void onSourceChanged(String queue, QueueDemand demand) {
+        if (!entry.onDemand()) {
+            route(queue, names.remoteAddress(queue, dialect), true).setDemand(demand);
+        } else if (demand != null && routes.get(RouteKey.of(queue, null, true)) instanceof QueueRoute route) {
+            route.onQueueCreated();
+        }
+    }
+
+    /** @param events receives a null demand for a deleted queue */
+    private void watch(QueueWatchSpec.Detail detail, BiConsumer<String, QueueDemand> events) {
+        QueueWatchSpec spec = new QueueWatchSpec(names, node, entry.policy().maxHops(), detail);
+        watches.add(operations.watch(spec, new BridgeOperations.QueueListener() {
+            @Override
+            public void onDemand(String queue, QueueDemand demand) {
+                events.accept(queue, demand);
+            }
+
+            @Override
+            public void onRemoved(String queue) {
+                events.accept(queue, null);
+            }
+        }));
+    }
+
+    /** Attaches for each queue in which an earlier connection has left messages in doubt, even without demand. */
+    void resolveInDoubt() {
+        Consumer<List<InDoubtMessages>> resolve = all -> {
+            for (InDoubtMessages each : all) {
+                if (running && each.link().equals(entry.key()) && each.virtualHost().equals(session.virtualHost())) {
+                    route(each.queue(), names.remoteAddress(each.queue(), dialect), true).resolve();
+                }
+            }
+        };
+        if (running && !isForeign()) {
+            environment().broker().inDoubt(loop, each -> false,
+                    Callback.of(resolve, error -> connection.close(Amqp10Error.of(error).toCondition())));
+        }
+    }
+
+    // ---- routes
+
+    private QueueRoute route(String queue, String remoteAddress, boolean outgoing) {
+        return route(queue, remoteAddress, outgoing, null);
+    }
+
+    QueueRoute route(BridgeQueueSpec linkQueue, String remoteAddress, boolean outgoing) {
+        return route(TopicRoutes.routeName(linkQueue, outgoing), remoteAddress, outgoing, linkQueue);
+    }
+
+    private QueueRoute route(String queue, String remoteAddress, boolean outgoing, BridgeQueueSpec linkQueue) {
+        return routes.computeIfAbsent(
+                RouteKey.of(queue, remoteAddress, outgoing),
+                key -> new QueueRoute(this, queue, remoteAddress, outgoing, linkQueue));
+    }
+
+    @Override
+    public PeerLink.Handler onAttach(Attach request) throws Amqp10Exception {
+        boolean outgoing = request.getRole() == Role.RECEIVER;
+        String source = request.getSource() == null ? null : request.getSource().getAddress();
+        String target = request.<Terminus>getTarget() instanceof Target terminus ? terminus.getAddress() : null;
+        if (isForeign() || !isQueueName(source) || !isQueueName(target)) {
+            throw Amqp10Exception.link(AmqpError.INVALID_FIELD, "a link between brokers must join two queues");
+        }
+        if (routes.size() >= MAX_ROUTES) {
+            throw Amqp10Exception.link(AmqpError.RESOURCE_LIMIT_EXCEEDED, "the connection has too many links");
+        }
+        String queue = outgoing ? source : target;
+        if (!outgoing && new LinkProperties(request.getProperties()).flag(LinkProperties.RESOLVE_ONLY)) {
+            queue = QueueRoute.NO_QUEUE;
+            if (routes.get(RouteKey.of(target, source, false)) instanceof QueueRoute refused) {
+                refused.retryNow();
+            }
+        } else if (!outgoing && topics.incoming(source, target) instanceof BridgeQueueSpec linkQueue) {
+            QueueRoute route = route(linkQueue, target, false);
+            return route.accept(new RouteReceiver(route, null));
+        } else
+            if (!entry.transfers(outgoing)
+                    || queue.startsWith(BridgeQueueSpec.PREFIX)
+                    || outgoing != entry.onDemand()
+                    || (entry.configuredHere() && !names.test(queue))) {
+                        // The session of an outbound connection has all permissions, so only the entry restricts the peer.
+                        throw Amqp10Exception.link(
+                                AmqpError.UNAUTHORIZED_ACCESS,
+                                entry.label() + " does not include queue '" + queue + "'");
+                    }
+        QueueRoute route = route(queue, outgoing ? target : source, outgoing);
+        if (outgoing) {
+            return route.accept(new RouteSender(route, RouteSender.Purpose.PULL));
+        }
+        return route.accept(new RouteReceiver(route, null));
+    }
+
+    private static boolean isQueueName(String name) {
+        return name != null && !name.isEmpty() && PublishDestination.fits(name);
+    }
+
+    BridgeBlockRecorder newBlockRecorder(String queue, boolean outgoing) {
+        return new BridgeBlockRecorder(environment().broker().blockingEpisodes(loop), new Subject(
+                session.virtualHost(), entry.policy().mode().kind(), entry.name(), queue,
+                (outgoing ? "to " : "from ") + address));
+    }
+
+    void remove(QueueRoute route) {
+        routes.remove(RouteKey.of(route.queue(), route.remoteAddress(), route.isOutgoing()), route);
+        continueIfNoRoutes();
+    }
+
+    @Override
+    public BridgeStatus status(String outgoingQueue) {
+        Stream<QueueRoute> selected = outgoingQueue == null
+                ? routes.values().stream().filter(QueueRoute::isVisible)
+                : Stream.ofNullable(routes.get(RouteKey.of(outgoingQueue, null, true)));
+        return new BridgeStatus(
+                entry.name(), entry.policy().mode(), session.virtualHost(), entry.configuredHere(), address,
+                BridgeState.FLOWING, openedMillis, "", sent, received, selected.map(QueueRoute::status).toList());
+    }
+
+    // ---- shutdown
+
+    @Override
+    public CompletableFuture<Void> stop() {
+        return stop(false);
+    }
+
+    /** @param removed whether the entry was removed, so that the peer must stop collecting topic messages for it */
+    CompletableFuture<Void> stop(boolean removed) {
+        if (running) {
+            ErrorCondition error =
+                    removed && !isForeign() ? new ErrorCondition(ENTRY_REMOVED, "the entry was removed") : null;
+            drainTimeout.start(DRAIN_NANOS, () -> connection.close(error));
+            stopRoutes(() -> connection.close(error));
+        }
+        return closed;
+    }
+
+    @Override
+    public void onError(ErrorCondition error) {
+        if (running && !entry.configuredHere() && ENTRY_REMOVED.equals(error.getCondition())) {
+            topics.retireQueues(queue -> true);
+        }
+    }
+
+    @Override
+    public void onClosed(String reason, boolean refused, Runnable released) {
+        closing = true;
+        drainTimeout.cancel();
+        stopRoutes(() -> {
+            released.run();
+            listener.onClosed(this, LinkProperties.printable(reason), refused);
+            closed.complete(null);
+        });
+    }
+
+    private void stopRoutes(Runnable then) {
+        running = false;
+        afterRoutes = then;
+        watches.forEach(BridgeOperations.Watch::close);
+        List.copyOf(routes.values()).forEach(QueueRoute::update);
+        continueIfNoRoutes();
+    }
+
+    private void continueIfNoRoutes() {
+        if (routes.isEmpty() && afterRoutes != null) {
+            Runnable next = afterRoutes;
+            afterRoutes = null;
+            next.run();
+        }
+    }
+}

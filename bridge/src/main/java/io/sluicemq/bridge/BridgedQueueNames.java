@@ -1,0 +1,115 @@
+package io.sluicemq.bridge;
+
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/** Selects the local queues of an entry and maps them to the peer's addresses. Immutable. */
+final class BridgedQueueNames implements Predicate<String> {
+
+    private static final String JMS_PREFIX = "jms.queue.";
+
+    private final BridgeEntry entry;
+    private final List<String[]> included;
+    private final List<String[]> excluded;
+
+    BridgedQueueNames(BridgeEntry entry) {
+        this.entry = entry;
+        this.included = compile(entry.policy().queues());
+        this.excluded = compile(entry.policy().exclude());
+    }
+
+    /** As in address-settings, a pattern with the JMS prefix also matches the name without it. */
+    private static List<String[]> compile(List<String> patterns) {
+        return patterns.stream()
+                .flatMap(pattern -> Stream.of(pattern, withoutPrefix(pattern, JMS_PREFIX)).distinct())
+                .map(BridgedQueueNames::words)
+                .toList();
+    }
+
+    @Override
+    public boolean test(String queue) {
+        String name = entry.configuredHere() ? queue : initiatorName(queue);
+        if (name == null) {
+            return false;
+        }
+        String[] words = words(name);
+        return included.stream().anyMatch(pattern -> matches(pattern, words))
+                && excluded.stream().noneMatch(pattern -> matches(pattern, words));
+    }
+
+    /** Returns the initiator's queues that are named without wildcards. */
+    List<String> literals() {
+        return entry.policy().queues().stream()
+                .filter(pattern -> !pattern.contains("*") && !pattern.contains("#"))
+                .map(pattern -> withoutPrefix(pattern, JMS_PREFIX))
+                .toList();
+    }
+
+    String remoteAddress(String queue, PeerDialect dialect) {
+        if (!entry.configuredHere()) {
+            return Objects.requireNonNullElse(initiatorName(queue), queue);
+        }
+        if (dialect == PeerDialect.SLUICEMQ) {
+            return queueTemplate().replace(BridgeEntry.PLACEHOLDER, queue);
+        }
+        return dialect.address(entry.addressTemplate(), queue);
+    }
+
+    /** Returns whether the address template is a path, such as that of an exchange, and not a queue's name. */
+    boolean hasForeignAddress() {
+        return queueTemplate().startsWith("/") || queueTemplate().contains("://");
+    }
+
+    /** Two SluiceMQ brokers address each other's queues by name. */
+    private String queueTemplate() {
+        return withoutPrefix(Objects.requireNonNullElse(entry.addressTemplate(), BridgeEntry.PLACEHOLDER), "/queues/");
+    }
+
+    /** Inverts the address template; returns null if no name maps to the queue. */
+    private String initiatorName(String queue) {
+        String template = queueTemplate();
+        int start = template.indexOf(BridgeEntry.PLACEHOLDER);
+        if (start < 0) {
+            return queue.equals(template) ? literals().stream().findFirst().orElse(null) : null;
+        }
+        int length = queue.length() - (template.length() - BridgeEntry.PLACEHOLDER.length());
+        String name = length > 0 ? queue.substring(start, start + length) : null;
+        return name != null && template.replace(BridgeEntry.PLACEHOLDER, name).equals(queue) ? name : null;
+    }
+
+    private static String withoutPrefix(String text, String prefix) {
+        return text.startsWith(prefix) ? text.substring(prefix.length()) : text;
+    }
+
+    static String[] words(String name) {
+        return name.split("\\.", -1);
+    }
+
+    /** Backtracks only to the latest {@code #}, so a peer's pattern cannot take exponential time. */
+    static boolean matches(String[] pattern, String[] words) {
+        int p = 0;
+        int w = 0;
+        int retryPattern = -1;
+        int retryWord = 0;
+        while (w < words.length || p < pattern.length) {
+            if (p < pattern.length && pattern[p].equals("#")) {
+                retryPattern = ++p;
+                retryWord = w;
+            } else
+                if (p < pattern.length && w < words.length
+                        && (pattern[p].equals("*") || pattern[p].equals(words[w]))) {
+                            p++;
+                            w++;
+                        } else
+                    if (retryPattern >= 0 && retryWord < words.length) {
+                        p = retryPattern;
+                        w = ++retryWord;
+                    } else {
+                        return false;
+                    }
+        }
+        return true;
+    }
+}

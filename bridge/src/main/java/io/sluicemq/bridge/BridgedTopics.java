@@ -1,0 +1,90 @@
+package io.sluicemq.bridge;
+
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/** Derives an entry's link queues: one for each topic pattern, and one per connection for replies. Immutable. */
+final class BridgedTopics {
+
+    private static final String JMS_PREFIX = "jms.topic.";
+    private static final int MAX_LABEL_LENGTH = 200;
+
+    private final BridgeEntry entry;
+    private final List<String> patterns;
+
+    /** The excluded patterns, followed by {@link #patterns}. */
+    private final List<String[]> compiled;
+
+    BridgedTopics(BridgeEntry entry) {
+        this.entry = entry;
+        this.patterns = normalize(entry.policy().topics());
+        this.compiled = Stream.concat(normalize(entry.policy().exclude()).stream(), patterns.stream())
+                .map(BridgedQueueNames::words)
+                .toList();
+    }
+
+    private static List<String> normalize(List<String> patterns) {
+        return patterns.stream()
+                .map(pattern -> pattern.startsWith(JMS_PREFIX) ? pattern.substring(JMS_PREFIX.length()) : pattern)
+                .distinct()
+                .toList();
+    }
+
+    /** @param peerNode null without a connection */
+    List<BridgeQueueSpec> topics(String peerNode) {
+        List<BridgeQueueSpec> all = new ArrayList<>();
+        for (String pattern : patterns) {
+            int index = compiled.size() - patterns.size() + all.size();
+            all.add(new BridgeQueueSpec(
+                    queueName(pattern, ""),
+                    entry.key(),
+                    peerNode,
+                    entry.policy().maxHops(),
+                    pattern,
+                    topic -> firstMatch(topic) == index,
+                    topic -> firstMatch(topic) >= compiled.size() - patterns.size(),
+                    !entry.onDemand()));
+        }
+        return all;
+    }
+
+    /** A topic belongs only to its first pattern, so its messages cross once. */
+    private int firstMatch(String topic) {
+        String[] words = BridgedQueueNames.words(topic);
+        for (int i = 0; i < compiled.size(); i++) {
+            if (BridgedQueueNames.matches(compiled.get(i), words)) {
+                return i;
+            }
+        }
+        return -1;
+    }
+
+    BridgeQueueSpec replies(String peerNode, String connectionId) {
+        return new BridgeQueueSpec(
+                queueName("replies", connectionId),
+                entry.key(),
+                peerNode,
+                entry.policy().maxHops(),
+                null,
+                topic -> false,
+                topic -> false,
+                false);
+    }
+
+    /** Returns whether this broker sends from the topic queue with this name. */
+    boolean uses(String queue) {
+        return entry.transfers(true) && patterns.stream().anyMatch(pattern -> queueName(pattern, "").equals(queue));
+    }
+
+    private String queueName(String purpose, String connectionId) {
+        String label = (entry.name() + "." + purpose).replaceAll("[^\\w.-]", "_");
+        byte[] identity = String.join("\n", entry.key(), purpose, connectionId).getBytes(StandardCharsets.UTF_8);
+        return BridgeQueueSpec.PREFIX + label.substring(0, Math.min(label.length(), MAX_LABEL_LENGTH)) + "."
+                + HexFormat.of().toHexDigits(UUID.nameUUIDFromBytes(identity).getLeastSignificantBits());
+    }
+}

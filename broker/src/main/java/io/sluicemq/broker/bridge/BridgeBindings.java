@@ -1,0 +1,71 @@
+package io.sluicemq.broker.bridge;
+
+import io.sluicemq.api.bridge.BridgeInterest;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.RoutingArguments;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.settings.AddressPattern;
+import io.sluicemq.broker.vhost.TopologyWriter;
+import java.util.List;
+import java.util.Map;
+
+/** Converts between a peer's interests and the bindings of its link queue. */
+final class BridgeBindings {
+
+    /** The nodes that the interest came through, one per line. A binding of a static bridge has none. */
+    private static final String VIA = "x-link-via";
+
+    private BridgeBindings() {}
+
+    static Binding toBinding(String queue, BridgeInterest interest) {
+        String via = String.join("\n", interest.via());
+        Map<String, Object> arguments =
+                interest.durable() ? Map.of(VIA, via) : Map.of(VIA, via, TopologyWriter.TRANSIENT_BINDING, true);
+        return Binding.toQueue(interest.exchange(), queue, interest.key(), RoutingArguments.of(arguments));
+    }
+
+    /** Returns the interest that any binding expresses, or null for a binding of a static bridge. */
+    static BridgeInterest toInterest(RoutingTable<QueueProxy> table, Binding binding) {
+        List<String> via = List.of();
+        if (binding.destination().startsWith(BridgeQueueSpec.PREFIX)) {
+            if (!(binding.arguments().asMap().get(VIA) instanceof CharSequence nodes)) {
+                return null;
+            }
+            via = nodes.toString().lines().toList();
+        }
+        return new BridgeInterest(binding.source(), binding.routingKey(), TopologyWriter.isDurable(table, binding), via);
+    }
+
+    /** Returns whether the exchange can have topics of the link queue. */
+    static boolean isRelevant(BridgeQueueSpec spec, Exchange<QueueProxy> exchange) {
+        return !exchange.isInternal() && (isTopicExchange(exchange.name()) || spec.includes(exchange.name(), ""));
+    }
+
+    static boolean isTopicExchange(String exchange) {
+        return exchange.equals(AddressOperations.TOPIC_EXCHANGE);
+    }
+
+    /** Returns the key that covers a subscriber's key within the pattern, or null if they have no topic in common. */
+    static String narrow(BridgeQueueSpec spec, String key) {
+        if (!key.contains("*") && !key.contains("#")) {
+            return spec.topics().test(key) ? key : null;
+        }
+        if (spec.topics().test(key) && (!key.contains("#") || spec.pattern().endsWith("#"))) {
+            return key;
+        }
+        boolean disjoint = AddressPattern.validate(key).isEmpty()
+                && AddressPattern.validate(spec.pattern()).isEmpty()
+                && !AddressPattern.of(key).overlaps(AddressPattern.of(spec.pattern()));
+        return disjoint ? null : spec.pattern();
+    }
+
+    static TopologyOperations.BindingSpec toSpec(Binding binding) {
+        return new TopologyOperations.BindingSpec(
+                binding.source(), binding.destination(), false, binding.routingKey(), binding.arguments().asMap());
+    }
+}

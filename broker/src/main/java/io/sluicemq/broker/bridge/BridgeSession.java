@@ -1,0 +1,40 @@
+package io.sluicemq.broker.bridge;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.vhost.QueueOwner;
+import io.sluicemq.broker.vhost.VirtualHost;
+
+/** The session state and services that link operations use. */
+public interface BridgeSession extends BrokerSession, QueueOwner {
+
+    VirtualHost host();
+
+    AdmissionController admission();
+
+    String user();
+
+    /** Returns null if the user may read the queue. */
+    BrokerError.AccessRefused checkRead(String queue);
+
+    /** Authorizes and routes a message; returns the same values as {@link BrokerSession#publish}. */
+    int route(Message message);
+
+    /** Returns the result of the last {@link #route}. */
+    RoutingResult lastRoute();
+
+    /** Publishes an authorized message; {@code multicast} is the account of its topic or exchange, or null. */
+    void publishRouted(
+            Message message,
+            RoutingResult route,
+            CapacityAccount multicast,
+            Completion completion,
+            Producer producer,
+            boolean onCredit);
+}

@@ -1,0 +1,105 @@
+package io.sluicemq.broker.bridge;
+
+import io.sluicemq.api.bridge.BridgeInterest;
+import io.sluicemq.api.bridge.BridgeOperations;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/** Derives this node's interests from its bindings or reply routes on the home loop, and reports them to a session. */
+@LoopOwned
+final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperations.Resource {
+
+    private record InterestKey(String exchange, String key, boolean durable) {}
+
+    private final SessionBridgeOperations links;
+    private final VirtualHost host;
+    private final Loop loop;
+    private final BridgeQueueSpec spec;
+    private final Consumer<List<BridgeInterest>> listener;
+    private final TopologyRescan rescan;
+
+    /** Accessed only on the home loop. */
+    private Map<InterestKey, BridgeInterest> reported;
+
+    InterestWatch(SessionBridgeOperations links, BridgeQueueSpec spec, Consumer<List<BridgeInterest>> listener) {
+        this.links = links;
+        this.host = links.session.host();
+        this.loop = links.session.loop();
+        this.spec = spec;
+        this.listener = listener;
+        this.rescan = new TopologyRescan(host, this::scan);
+    }
+
+    void start() {
+        loop.send(host.home().loop, rescan::start);
+    }
+
+    @Override
+    public void close() {
+        links.resources.remove(this);
+        loop.send(host.home().loop, rescan::stop);
+    }
+
+    private int scan() {
+        Map<InterestKey, BridgeInterest> found = new LinkedHashMap<>();
+        int examined = spec.isForReplies() ? scanNodes(found) : scanBindings(found);
+        if (!found.equals(reported)) {
+            reported = found;
+            List<BridgeInterest> interests = List.copyOf(found.values());
+            host.home().loop.send(loop, () -> {
+                if (links.resources.contains(this)) {
+                    listener.accept(interests);
+                }
+            });
+        }
+        return examined;
+    }
+
+    private int scanNodes(Map<InterestKey, BridgeInterest> found) {
+        List<BridgeInterest> nodes = host.replyRoutes().nodes();
+        nodes.forEach(node -> add(found, node, node.key()));
+        return nodes.size();
+    }
+
+    private int scanBindings(Map<InterestKey, BridgeInterest> found) {
+        RoutingTable<QueueProxy> table = host.table();
+        int examined = table.exchangeCount();
+        for (Exchange<QueueProxy> exchange : table.exchanges()) {
+            if (BridgeBindings.isRelevant(spec, exchange)) {
+                examined += exchange.bindingCount();
+                for (Binding binding : exchange.bindings()) {
+                    String key = BridgeBindings.isTopicExchange(exchange.name())
+                            ? BridgeBindings.narrow(spec, binding.routingKey())
+                            : binding.routingKey();
+                    if (key != null && BridgeBindings.toInterest(table, binding) instanceof BridgeInterest interest) {
+                        add(found, interest, key);
+                    }
+                }
+            }
+        }
+        return examined;
+    }
+
+    /** Keeps the nearest of equal interests. */
+    private void add(Map<InterestKey, BridgeInterest> found, BridgeInterest interest, String key) {
+        if (interest.mayReach(spec.peerNode(), spec.maxHops())) {
+            List<String> via = new ArrayList<>(interest.via());
+            via.add(host.nodeId());
+            found.merge(
+                    new InterestKey(interest.exchange(), key, interest.durable()),
+                    new BridgeInterest(interest.exchange(), key, interest.durable(), via),
+                    (one, other) -> one.via().size() <= other.via().size() ? one : other);
+        }
+    }
+}

@@ -1,0 +1,118 @@
+package io.sluicemq.broker.bridge;
+
+import io.sluicemq.api.bridge.BridgeOperations;
+import io.sluicemq.api.bridge.QueueDemand;
+import io.sluicemq.api.bridge.QueueWatchSpec;
+import io.sluicemq.api.topology.SubscriptionInfo;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.bridge.DemandTracker;
+import io.sluicemq.broker.vhost.TopologyListener;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/** Finds matching queues on the topology's loop and relays their demand. Its state is owned by the session's loop. */
+@LoopOwned
+final class QueueWatch implements BridgeOperations.Watch, SessionBridgeOperations.Resource, TopologyListener {
+
+    private final SessionBridgeOperations links;
+    private final VirtualHost host;
+    private final Loop loop;
+    private final QueueWatchSpec spec;
+    private final BridgeOperations.QueueListener listener;
+    private final Map<String, WatchedQueue> queues = new LinkedHashMap<>();
+    private boolean closed;
+
+    QueueWatch(SessionBridgeOperations links, QueueWatchSpec spec, BridgeOperations.QueueListener listener) {
+        this.links = links;
+        this.host = links.session.host();
+        this.loop = links.session.loop();
+        this.spec = spec;
+        this.listener = listener;
+    }
+
+    void start() {
+        loop.send(host.home().loop, () -> {
+            host.topologyListeners().add(this);
+            host.table().queues().forEach(this::onQueueAdded);
+        });
+    }
+
+    @Override
+    public void onQueueAdded(QueueProxy proxy) {
+        Queue queue = proxy.queue();
+        if (isLinkable(queue) && spec.names().test(queue.name())) {
+            loop.execute(() -> add(proxy));
+        }
+    }
+
+    /** Exclusive, temporary and subscription queues belong to local clients. */
+    static boolean isLinkable(Queue queue) {
+        return queue.owner() == null
+                && !queue.name().startsWith(TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX)
+                && SubscriptionInfo.of(queue.spec().arguments()).topic() == null;
+    }
+
+    private void add(QueueProxy proxy) {
+        // A deleted queue's last event comes from a different loop, and may arrive after its successor.
+        WatchedQueue deleted = queues.get(proxy.queue().name());
+        if (deleted != null) {
+            deleted.relay(null);
+        }
+        if (!closed) {
+            WatchedQueue watched = new WatchedQueue(proxy);
+            queues.put(proxy.queue().name(), watched);
+            proxy.run(loop, () -> proxy.queue().links().demand().add(watched));
+        }
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        links.resources.remove(this);
+        loop.send(host.home().loop, () -> host.topologyListeners().remove(this));
+        for (WatchedQueue each : queues.values()) {
+            each.proxy.run(loop, () -> each.proxy.queue().links().demand().remove(each));
+        }
+        queues.clear();
+    }
+
+    private final class WatchedQueue implements DemandTracker.Watcher {
+        private final QueueProxy proxy;
+        private boolean announced;
+
+        WatchedQueue(QueueProxy proxy) {
+            this.proxy = proxy;
+        }
+
+        @Override
+        public QueueWatchSpec spec() {
+            return spec;
+        }
+
+        @Override
+        public void report(QueueDemand demand) {
+            if (demand == null) {
+                loop.execute(() -> relay(null)); // the deletion may be a call of this session
+            } else {
+                proxy.home().loop.send(loop, () -> relay(demand));
+            }
+        }
+
+        void relay(QueueDemand demand) {
+            String name = proxy.queue().name();
+            if (demand == null) {
+                if (queues.remove(name, this) && announced) {
+                    listener.onRemoved(name);
+                }
+            } else if (queues.get(name) == this) {
+                announced = true;
+                listener.onDemand(name, demand);
+            }
+        }
+    }
+}

@@ -1,0 +1,67 @@
+package io.sluicemq.broker.bridge;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.bridge.InboundStream;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.base.LoopOwned;
+
+/**
+ * Publishes a peer's replies. All requesters share one link, so no reply waits for another: the replies to a full
+ * queue are parked up to a limit, and then dropped and counted like those whose requester is gone.
+ */
+@LoopOwned
+record ReplyReceiver(BridgeSession session) implements InboundStream {
+
+    private static final long MAX_PARKED_BYTES = 4 << 20;
+
+    @Override
+    public long highWaterMark() {
+        return 0;
+    }
+
+    @Override
+    public boolean mayReject() {
+        return false;
+    }
+
+    @Override
+    public void publish(Message message, long number, Completion completion, Producer producer) {
+        // Additional routing keys would let the peer reach queues that the link does not include.
+        if (BridgeQueueSpec.replyAddressOf(message) == null
+                || !message.extraKeys().isEmpty()
+                || exceedsParkingLimit(message, producer)) {
+            countDrop();
+            return;
+        }
+        Completion enqueued = new Completion(session.loop()) {
+            @Override
+            protected void complete(BrokerError error) {
+                if (error != null) {
+                    countDrop();
+                }
+            }
+        };
+        if (session.publish(message, enqueued, producer) <= 0) {
+            countDrop();
+        }
+        enqueued.seal();
+    }
+
+    private boolean exceedsParkingLimit(Message message, Producer producer) {
+        return producer.parkedBytes() > MAX_PARKED_BYTES
+                && session.route(message) > 0
+                && session.admission().mustFollow(producer, session.lastRoute().targets());
+    }
+
+    private void countDrop() {
+        session.context().counters.droppedReplies++;
+    }
+
+    @Override
+    public void close(boolean forgetMark) {
+        // Parked replies are admitted later or end with the session.
+    }
+}

@@ -1,0 +1,401 @@
+package io.sluicemq.broker.bridge;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.bridge.InboundStream;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.admission.credit.CreditReservation;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.journal.BridgeRecord;
+import io.sluicemq.broker.journal.StreamCompletion;
+import io.sluicemq.broker.journal.StreamSequence;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.entry.PromisedMessage;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.vhost.StreamMarkRegistry;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Predicate;
+
+/**
+ * Stores a link's messages strictly in order, so that one high-water mark describes all of them.
+ *
+ * <p>A message is submitted only after its predecessor was stored, which is normally immediate. Otherwise it waits here;
+ * the link's credit bounds these messages, and they count as message memory. A queue that rejects overflow promises
+ * capacity first, because its ordinary check follows the append, which has already raised the mark.
+ */
+@LoopOwned
+final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver, SessionBridgeOperations.Resource {
+
+    private final SessionBridgeOperations links;
+    private final BridgeSession session;
+    private final VirtualHost host;
+    private final Loop loop;
+    private final String stream;
+    private final String queue;
+    private final BridgeQueueSpec topics;
+    private final Runnable onReplaced;
+    private final ArrayDeque<InboundMessage> waiting = new ArrayDeque<>(0);
+    private final List<Runnable> whenIdle = new ArrayList<>(0);
+
+    /** Null if the sender does not number its messages. */
+    private SnapshotRef<BridgeRecord.Mark> mark;
+
+    private long initialMark;
+    private long lastNumber;
+
+    /** The message that was submitted and is not yet stored, or null. */
+    private InboundMessage admitting;
+
+    /** The incomplete messages, plus one while the stream opens. */
+    private int inFlight;
+
+    /** The error with which all further messages fail, or null. */
+    private BrokerError stopped;
+
+    private boolean closed;
+
+    /** Stores messages in {@code queue} or, if that is null, publishes them to their topics. */
+    StreamReceiver(SessionBridgeOperations links, String stream, String queue, BridgeQueueSpec topics,
+            Runnable onReplaced) {
+        this.links = links;
+        this.session = links.session;
+        this.host = session.host();
+        this.loop = session.loop();
+        this.stream = stream;
+        this.queue = queue;
+        this.topics = topics;
+        this.onReplaced = onReplaced;
+    }
+
+    void open(Callback<InboundStream> callback) {
+        if (stream == null) {
+            callback.onSuccess(this);
+            return;
+        }
+        inFlight++;
+        CrossLoopCallback<SnapshotRef<BridgeRecord.Mark>> response = new CrossLoopCallback<>(loop, new Callback<>() {
+            @Override
+            public void onSuccess(SnapshotRef<BridgeRecord.Mark> opened) {
+                if (stopped != null) {
+                    onFailure(stopped);
+                    return;
+                }
+                mark = opened;
+                initialMark = opened.get().highWaterMark();
+                lastNumber = initialMark;
+                onCompleted();
+                callback.onSuccess(StreamReceiver.this);
+            }
+
+            @Override
+            public void onFailure(BrokerError error) {
+                close();
+                onCompleted();
+                callback.onFailure(error);
+            }
+        });
+        Predicate<String> revoked = links.revokedUsers;
+        loop.send(host.home().loop, () -> host.streamMarks().open(stream, session.user(), revoked, this, response));
+    }
+
+    @Override
+    public Loop loop() {
+        return loop;
+    }
+
+    @Override
+    public long highWaterMark() {
+        return initialMark;
+    }
+
+    @Override
+    public boolean mayReject() {
+        QueueProxy found = queue == null ? null : host.table().queue(queue);
+        if (found == null) {
+            return false;
+        }
+        AddressLimits limits = found.queue().account().limits();
+        return found.queue().options().rejectsOverflow()
+                || limits.policy() == AddressFullPolicy.FAIL
+                || limits.blockTimeoutNanos() != AddressLimits.NONE;
+    }
+
+    @Override
+    public void publish(Message received, long number, Completion completion, Producer producer) {
+        Message message = topics == null ? received : withAllowedKeys(received);
+        completion.addPending();
+        inFlight++;
+        InboundMessage next = new InboundMessage(message, mark == null ? 0 : number, completion, producer);
+        next.refusal = stopped != null ? stopped : next.checkAndRoute();
+        boolean needsPromise =
+                next.refusal == null && queue != null && next.target().queue().options().rejectsOverflow();
+        if (next.refusal == null && !needsPromise && admitting == null && waiting.isEmpty()) {
+            next.submit(true);
+            return;
+        }
+        if (producer.credit() instanceof CreditReservation credit) {
+            credit.spendUnreserved();
+        }
+        waiting.add(next);
+        next.awaitsPromise = needsPromise;
+        session.context().memory.charge(message.sizeBytes());
+        if (needsPromise) {
+            next.requestPromise();
+        }
+        submitWaiting();
+    }
+
+    /** Drops the CC keys outside the entry or the user's permissions. A refusal would let any publisher stop a link. */
+    private Message withAllowedKeys(Message message) {
+        if (message.extraKeys().isEmpty() || message.exceedsKeyLimit()) {
+            return message; // routing refuses a message above the limit
+        }
+        List<String> allowed = message.extraKeys().stream()
+                .filter(key -> topics.allowsExtraKey(message.exchange(), key))
+                .filter(key -> session.checkPublishAccess(message.exchange(), key) == null)
+                .toList();
+        return message.forwarded(message.path(), message.deaths(), allowed);
+    }
+
+    private void submitWaiting() {
+        while (admitting == null && !waiting.isEmpty() && !waiting.peek().awaitsPromise) {
+            InboundMessage next = waiting.poll();
+            next.submit(false);
+            session.context().memory.release(next.message.sizeBytes());
+        }
+    }
+
+    /** If a later message were stored, the mark would cover the refused one, and the sender would remove it. */
+    private void stopAfterRefusal(BrokerError error) {
+        if (stream != null && stopped == null) {
+            stopped = error;
+        }
+    }
+
+    @Override
+    public void handOver(Runnable then) {
+        boolean notify = !closed && mark != null;
+        stop("a newer connection of the link took over the stream", then);
+        if (notify) {
+            onReplaced.run();
+        }
+    }
+
+    @Override
+    public void close() {
+        close(false);
+    }
+
+    @Override
+    public void close(boolean forgetMark) {
+        if (!closed) {
+            closed = true;
+            links.resources.remove(this);
+            stop("the link was closed", () -> {
+                if (stream != null) {
+                    loop.send(host.home().loop, () -> host.streamMarks().close(stream, this, forgetMark));
+                }
+            });
+        }
+    }
+
+    private void stop(String reason, Runnable then) {
+        stopped = new BrokerError.Unavailable(reason);
+        if (inFlight == 0) {
+            then.run();
+            return;
+        }
+        whenIdle.add(then);
+        // Use a separate task: the caller may be a callback of the admission controller.
+        loop.execute(() -> {
+            if (admitting != null) {
+                session.admission().cancel(admitting.producer);
+            }
+        });
+    }
+
+    private void onCompleted() {
+        inFlight--;
+        while (inFlight == 0 && !whenIdle.isEmpty()) {
+            whenIdle.removeFirst().run();
+        }
+    }
+
+    private final class InboundMessage extends StreamCompletion {
+        private final Message message;
+        private final long number;
+        private final Completion completion;
+        private final Producer producer;
+        private RoutingResult route;
+        private BrokerError refusal;
+        private boolean awaitsPromise;
+        private boolean promised;
+        private boolean stored;
+        private boolean enqueued;
+
+        InboundMessage(Message message, long number, Completion completion, Producer producer) {
+            super(session.loop());
+            this.message = message;
+            this.number = number;
+            this.completion = completion;
+            this.producer = producer;
+        }
+
+        /** Returns the reason to refuse the message, or null. */
+        BrokerError checkAndRoute() {
+            if (number != 0 && number <= lastNumber) {
+                return new BrokerError.Unavailable("sequence number " + number + " is not above " + lastNumber);
+            }
+            lastNumber = Math.max(lastNumber, number);
+            return queue == null ? routeByExchange() : routeToQueue();
+        }
+
+        private BrokerError routeToQueue() {
+            BrokerError denied = session.checkPublishAccess("", queue);
+            QueueProxy found = host.table().queue(queue);
+            if (denied != null || found == null) {
+                return denied != null ? denied : host.noQueue(queue);
+            }
+            route = RoutingResult.of(found);
+            return null;
+        }
+
+        private BrokerError routeByExchange() {
+            boolean included = topics != null && topics.includes(message.exchange(), message.routingKey());
+            int result = included ? session.route(message) : BrokerSession.NO_ACCESS;
+            if (result >= 0 || result == BrokerSession.NO_EXCHANGE) {
+                // Another product sends this node's own messages back to it.
+                boolean echo = message.path().contains(host.nodeId());
+                route = result > 0 && !echo ? session.lastRoute() : RoutingResult.EMPTY;
+                return null;
+            }
+            String exchange = message.exchange();
+            if (result == BrokerSession.MATCHING_LIMIT) {
+                return new BrokerError.InvalidArgument(
+                        BrokerError.Kind.EXCHANGE, exchange, host.name(), "message",
+                        BrokerSession.MATCHING_LIMIT_REASON);
+            }
+            return new BrokerError.AccessRefused(session.user(), BrokerError.Kind.EXCHANGE, exchange, host.name(),
+                    "write access to exchange '" + exchange + "' refused for user '" + session.user() + "'");
+        }
+
+        QueueProxy target() {
+            return route.targets()[0];
+        }
+
+        /** Retrying a message that exceeds an empty queue would block all later messages forever. */
+        private BrokerError permanentIfTooLarge(BrokerError error) {
+            for (QueueProxy each : Objects.requireNonNullElse(route, RoutingResult.EMPTY).targets()) {
+                Queue target = each.queue();
+                QueueOptions options = target.options();
+                boolean exceedsLength = options.rejectsOverflow()
+                        && options.maxBodyBytes() != QueueOptions.NONE
+                        && message.bodyBytes() > options.maxBodyBytes();
+                if (exceedsLength
+                        || (error instanceof BrokerError.AddressFull
+                                && !target.account().canEverFit(message.sizeBytes(), 0))) {
+                    String reason = "a message of " + message.sizeBytes() + " bytes exceeds the size limit of queue '"
+                            + target.name() + "'";
+                    return new BrokerError.InvalidArgument(
+                            BrokerError.Kind.QUEUE, target.name(), host.name(), "message", reason);
+                }
+            }
+            return error;
+        }
+
+        void requestPromise() {
+            Queue target = target().queue();
+            loop.send(target.loop(), () -> {
+                BrokerError error = target.isRemoved()
+                        ? host.noQueue(queue)
+                        : target.promise(List.of(new PromisedMessage(message)));
+                target.loop().send(loop, () -> {
+                    awaitsPromise = false;
+                    promised = error == null;
+                    refusal = error;
+                    submitWaiting();
+                });
+            });
+        }
+
+        void submit(boolean onCredit) {
+            BrokerError error = stopped != null ? stopped : refusal;
+            if (error != null) {
+                fail(loop, error);
+                return;
+            }
+            admitting = this;
+            CapacityAccount multicast =
+                    queue == null ? host.multicastAccount(message.exchange(), message.routingKey()) : null;
+            RoutingResult matching = queue != null && route.isSelective() ? route.forMessage(message, "") : route;
+            session.publishRouted(message, matching, multicast, this, producer, onCredit);
+            seal();
+        }
+
+        @Override
+        public StreamSequence sequence() {
+            return number == 0 ? null : new StreamSequence(mark.get().streamId(), number);
+        }
+
+        @Override
+        public boolean isPromised() {
+            return promised;
+        }
+
+        @Override
+        public boolean mayBeRejected() {
+            return queue == null;
+        }
+
+        @Override
+        public void onStored(int queues) {
+            stored = true;
+            enqueued = queues > 0;
+            if (number != 0) {
+                mark.publish(mark.get().raisedTo(number));
+            }
+            admitNext();
+        }
+
+        private void admitNext() {
+            if (admitting == this) {
+                admitting = null;
+                if (!waiting.isEmpty()) {
+                    loop.execute(StreamReceiver.this::submitWaiting);
+                }
+            }
+        }
+
+        @Override
+        protected void complete(BrokerError error) {
+            if (promised && !enqueued) {
+                target().run(loop, () -> target().queue().withdraw(List.of(new PromisedMessage(message))));
+            }
+            if (stored) {
+                // One subscriber's length limit may have rejected it; sending it again would duplicate it elsewhere.
+                completion.succeed(loop);
+            } else {
+                stopAfterRefusal(error);
+                admitNext();
+                completion.fail(loop, permanentIfTooLarge(error));
+            }
+            onCompleted();
+        }
+    }
+}

@@ -1,2 +1,0 @@
-/** A session's side of links to other brokers: watches, link consumers and inbound streams. */
-package io.sluicemq.broker.link;

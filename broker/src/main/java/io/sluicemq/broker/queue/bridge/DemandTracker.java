@@ -1,0 +1,229 @@
+package io.sluicemq.broker.queue.bridge;
+
+import io.sluicemq.api.bridge.DemandSource;
+import io.sluicemq.api.bridge.QueueDemand;
+import io.sluicemq.api.bridge.QueueWatchSpec;
+import io.sluicemq.api.bridge.QueueWatchSpec.Detail;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.consumer.QueueConsumers;
+import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+
+/** Reports a queue's demand to its watchers at the end of each iteration in which it changed. */
+@LoopOwned
+public final class DemandTracker {
+
+    /** How long a polling client counts as demand. */
+    private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    /** Called on the queue's loop. */
+    public interface Watcher {
+        QueueWatchSpec spec();
+
+        /** Reports the demand, or null if the queue was deleted. */
+        void report(QueueDemand demand);
+    }
+
+    private static final class WatchState {
+        final Watcher watcher;
+        final QueueWatchSpec spec;
+        long consumed;
+        QueueDemand reported;
+
+        WatchState(Watcher watcher) {
+            this.watcher = watcher;
+            this.spec = watcher.spec();
+        }
+    }
+
+    /** Stays active for {@link #POLL_NANOS} after each request. */
+    private final class RecentPoll {
+        private Loop.Timer timer;
+        private long untilNanos;
+
+        void renew() {
+            untilNanos = queue.loop().nanoTime() + POLL_NANOS;
+            if (timer == null) {
+                check();
+                onChanged();
+            }
+        }
+
+        private void check() {
+            long remaining = untilNanos - queue.loop().nanoTime();
+            timer = remaining > 0 ? queue.loop().schedule(remaining, this::check) : null;
+            if (timer == null) {
+                onPollEnded.run();
+            }
+        }
+
+        boolean isActive() {
+            return timer != null;
+        }
+    }
+
+    private final QueueContext queue;
+    private final boolean durable;
+    private final ReadyMessages ready;
+    private final QueueConsumers consumers;
+    private final Runnable onPollEnded;
+    private final List<WatchState> watches = new ArrayList<>(1);
+    private final RecentPoll gets = new RecentPoll();
+    private final RecentPoll drains = new RecentPoll();
+    private int lastMessageBytes = 16 << 10;
+    private boolean scheduled;
+
+    DemandTracker(
+            QueueContext queue, boolean durable, ReadyMessages ready, QueueConsumers consumers, Runnable onPollEnded) {
+        this.queue = queue;
+        this.durable = durable;
+        this.ready = ready;
+        this.consumers = consumers;
+        this.onPollEnded = onPollEnded;
+    }
+
+    public void add(Watcher watcher) {
+        if (queue.isRemoved()) {
+            watcher.report(null);
+        } else {
+            watches.add(new WatchState(watcher));
+            onChanged();
+        }
+    }
+
+    public void remove(Watcher watcher) {
+        watches.removeIf(each -> each.watcher.equals(watcher));
+        onChanged();
+    }
+
+    void onRemoved() {
+        watches.forEach(each -> each.watcher.report(null));
+        watches.clear();
+    }
+
+    public void onGet() {
+        gets.renew();
+    }
+
+    public void onDrain() {
+        drains.renew();
+    }
+
+    boolean hasRecentGet() {
+        return gets.isActive();
+    }
+
+    public void onDispatched(QueueEntry entry) {
+        lastMessageBytes = entry.windowBytes();
+        for (int i = 0; i < watches.size(); i++) {
+            WatchState watch = watches.get(i);
+            watch.consumed += isDemand(entry.consumer, watch.spec) ? 1 : 0;
+        }
+        onChanged();
+    }
+
+    public void onChanged() {
+        if (!scheduled && !watches.isEmpty()) {
+            scheduled = true;
+            queue.loop().atIterationEnd(this::report);
+        }
+    }
+
+    private void report() {
+        scheduled = false;
+        int upstreams = 0;
+        for (WatchState watch : watches) {
+            upstreams += watch.spec.detail() == Detail.CAPACITY && hasDemand(watch.spec) ? 1 : 0;
+        }
+        for (WatchState watch : List.copyOf(watches)) {
+            if (!queue.isRemoved() && (watch.reported == null || watch.spec.detail() != Detail.EXISTENCE)) {
+                QueueDemand now = measure(watch, upstreams);
+                if (watch.reported == null || differs(watch.reported, now, watch.spec.detail())) {
+                    watch.reported = now;
+                    watch.watcher.report(now);
+                }
+            }
+        }
+    }
+
+    private static boolean differs(QueueDemand before, QueueDemand now, Detail detail) {
+        if (detail == Detail.CAPACITY && now.hasDemand()) {
+            return !before.equals(now);
+        }
+        return !before.sources().equals(now.sources());
+    }
+
+    /** Returns whether a consumer counts for a watch. */
+    private static boolean isDemand(QueueConsumer consumer, QueueWatchSpec spec) {
+        if (!(consumer.linkRule instanceof ForwardingRule rule)) {
+            return !consumer.browses();
+        }
+        for (DemandSource source : rule.sources) {
+            if (source.mayReach(spec.peerNode(), spec.maxHops())) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static List<DemandSource> sourcesOf(QueueConsumer consumer) {
+        if (consumer.linkRule instanceof ForwardingRule rule) {
+            return rule.sources;
+        }
+        MessageFilter filter = consumer.spec().filter();
+        return List.of(filter == null ? DemandSource.LOCAL : new DemandSource(filter.text(), List.of()));
+    }
+
+    private boolean hasDemand(QueueWatchSpec spec) {
+        return gets.isActive() || consumers.all().stream().anyMatch(consumer -> isDemand(consumer, spec));
+    }
+
+    private QueueDemand measure(WatchState watch, int upstreams) {
+        boolean polled = gets.isActive();
+        long free = polled || drains.isActive() ? 1 : 0;
+        long candidates = polled ? ready.size() : 0;
+        Map<String, DemandSource> sources = new TreeMap<>();
+        if (polled) {
+            sources.put(DemandSource.ALL, DemandSource.LOCAL);
+        }
+        for (QueueConsumer consumer : consumers.all()) {
+            if (!isDemand(consumer, watch.spec) || !consumers.isEligible(consumer)) {
+                continue;
+            }
+            free += consumer.freeCredit(lastMessageBytes);
+            candidates = Math.max(candidates, unexamined(consumer));
+            for (DemandSource source : sourcesOf(consumer)) {
+                if (source.mayReach(watch.spec.peerNode(), watch.spec.maxHops())) {
+                    sources.merge(source.selector(), source, DemandSource::nearer);
+                }
+            }
+        }
+        if (sources.get(DemandSource.ALL) instanceof DemandSource all) {
+            // A selector matters only if it reaches further than the demand for all messages.
+            sources.values().removeIf(each -> !each.takesAll() && each.via().size() >= all.via().size());
+        }
+        return new QueueDemand(durable, List.copyOf(sources.values()), free, watch.consumed, candidates, upstreams);
+    }
+
+    /** Returns an upper bound of the ready messages that match a consumer. */
+    private long unexamined(QueueConsumer consumer) {
+        if (!consumer.filters()) {
+            return ready.size();
+        }
+        long count = 0;
+        for (int level = 0; level < ready.levels(); level++) {
+            long present = ready.resident(level) + (ready.hasPaged(level) ? ready.paged(level).size() : 0L);
+            count += Math.min(present, ready.nextSequence(level) - consumer.cursor().next(level));
+        }
+        return count;
+    }
+}

@@ -1,2 +1,0 @@
-/** A queue's side of links to other brokers: demand, loop prevention, sequence numbers and in-doubt messages. */
-package io.sluicemq.broker.queue.link;

@@ -1,0 +1,144 @@
+package io.sluicemq.cluster;
+
+import io.sluicemq.api.admin.ClusterStatus.NodeState;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.cluster.net.NodeConnection;
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodePayload;
+import io.sluicemq.cluster.net.NodeRequest;
+import io.sluicemq.cluster.storage.MemberIdentity;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Keeps a recent report of every other configured node. Elections and commits do not depend on it. Thread-safe. */
+final class NodeMonitor implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(NodeMonitor.class);
+    private static final Duration INTERVAL = Duration.ofMillis(250);
+    private static final NodeReport UNKNOWN = NodeReport.unreachable("not contacted yet", -1);
+    private static final NodeReport UNCONFIGURED = NodeReport.unreachable("not in cluster.nodes", -1);
+
+    private final String self;
+    private final NodeNetwork network;
+    private final Supplier<NodeReport> local;
+    private final Runnable onReport;
+    private final Map<String, Probe> probes = new ConcurrentHashMap<>();
+
+    NodeMonitor(String self, NodeNetwork network, Supplier<NodeReport> local, Runnable onReport) {
+        this.self = self;
+        this.network = network;
+        this.local = local;
+        this.onReport = onReport;
+    }
+
+    synchronized void watch(Set<String> nodes) {
+        probes.forEach((node, probe) -> {
+            if (!nodes.contains(node)) {
+                probes.remove(node);
+                probe.thread.interrupt();
+            }
+        });
+        for (String node : nodes) {
+            if (!node.equals(self) && !probes.containsKey(node)) {
+                var probe = new Probe(node);
+                probes.put(node, probe);
+                probe.thread.start();
+            }
+        }
+    }
+
+    /** Returns the names of the other configured nodes, sorted. */
+    List<String> peers() {
+        return probes.keySet().stream().sorted().toList();
+    }
+
+    /** Returns the last report of a node without blocking. */
+    NodeReport latest(String node) {
+        Probe probe = probes.get(node);
+        return probe != null ? probe.report : node.equals(self) ? local.get() : UNCONFIGURED;
+    }
+
+    /** Returns whether most configured nodes are working members of a cluster that is unrelated to the member's. */
+    boolean hasForeignMajority(MemberIdentity member) {
+        long foreign = probes.values().stream()
+                .map(probe -> probe.report)
+                .filter(peer -> peer.votesAs(peer.memberId()) && !member.isRelatedTo(peer.clusterId()))
+                .count();
+        return foreign > (probes.size() + 1) / 2;
+    }
+
+    /** Asks a node for its report now. */
+    NodeReport query(String node) {
+        Probe probe = probes.get(node);
+        if (probe == null) {
+            return latest(node);
+        }
+        long start = System.nanoTime();
+        try {
+            return probe.update(start, NodeReport.decode(network.call(node, NodeRequest.STATUS, new byte[0])));
+        } catch (IOException e) {
+            return probe.update(start, NodeReport.unreachable(NodePayload.describe(e), probe.report.appliedIndex()));
+        }
+    }
+
+    @Override
+    public void close() {
+        watch(Set.of());
+    }
+
+    private final class Probe {
+        private final String node;
+        private final Thread thread;
+        private volatile NodeReport report = UNKNOWN;
+        private long requestedNanos = System.nanoTime();
+
+        Probe(String node) {
+            this.node = node;
+            this.thread = Thread.ofPlatform().daemon().name("cluster-monitor-" + node).unstarted(this::run);
+        }
+
+        private void run() {
+            try {
+                while (true) {
+                    long start = System.nanoTime();
+                    try (NodeConnection connection = network.connect(node, NodeRequest.STATUS)) {
+                        for (;; start = System.nanoTime()) {
+                            update(start, NodeReport.decode(connection.call(NodeRequest.STATUS, new byte[0])));
+                            Thread.sleep(INTERVAL);
+                        }
+                    } catch (IOException e) {
+                        update(start, NodeReport.unreachable(NodePayload.describe(e), report.appliedIndex()));
+                        Thread.sleep(INTERVAL);
+                    }
+                }
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        }
+
+        /** Keeps the result of the most recent request. */
+        synchronized NodeReport update(long startNanos, NodeReport result) {
+            if (startNanos - requestedNanos < 0 || thread.isInterrupted()) {
+                return result;
+            }
+            boolean wasReachable = report.state() != NodeState.UNREACHABLE;
+            if (result.state() != NodeState.UNREACHABLE) {
+                if (!wasReachable) {
+                    LogEvent.CLUSTER_PEER_REACHABLE.log(LOG, "Node {} is reachable", node);
+                }
+            } else if (wasReachable || report.equals(UNKNOWN)) {
+                LogEvent.CLUSTER_PEER_UNREACHABLE.log(LOG, "Node {} is unreachable: {}", node, result.problem());
+            }
+            requestedNanos = startNanos;
+            report = result;
+            onReport.run();
+            return result;
+        }
+    }
+}

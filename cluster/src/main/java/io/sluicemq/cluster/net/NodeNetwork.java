@@ -1,0 +1,211 @@
+package io.sluicemq.cluster.net;
+
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.channels.SocketChannel;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** One node's listeners and connections. Peers are addressed by name, so no address is stored. Thread-safe. */
+public final class NodeNetwork implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(NodeNetwork.class);
+    /** Counts only connections that have completed the handshake. */
+    private static final int MAX_CONNECTIONS_PER_PORT = 256;
+
+    private final String node;
+    private final Duration timeout;
+    private final List<ServerSocket> listeners = new CopyOnWriteArrayList<>();
+    private final List<Thread> acceptors = new CopyOnWriteArrayList<>();
+    /** Maps each connection to the node that was dialled, or to the empty string if it was accepted. */
+    private final Map<NodeConnection, String> connections = new ConcurrentHashMap<>();
+    /** Has two threads, so that a timeout can end a blocked keep-alive. */
+    private final ScheduledExecutorService timer = Executors.newScheduledThreadPool(
+            2, Thread.ofPlatform().daemon().name("cluster-timer-", 0).factory());
+
+    private final LogRateLimiter connectionLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private final LogRateLimiter requestLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private volatile Map<String, Route> routes = Map.of();
+    private volatile @Nullable SSLContext tls;
+
+    /** The address of a node. */
+    public record Route(String host, int consensusPort, int transferPort) {}
+
+    /** Creates a network whose requests fail if the peer is silent for the timeout. */
+    public NodeNetwork(String node, Duration timeout) {
+        this.node = node;
+        this.timeout = timeout;
+        everyTick(NodeConnection::tick);
+        everyTick(NodeConnection::keepAlive);
+    }
+
+    private void everyTick(Consumer<NodeConnection> action) {
+        Runnable task = () -> {
+            connections.keySet().removeIf(NodeConnection::isClosed);
+            connections.keySet().forEach(action);
+        };
+        timer.scheduleWithFixedDelay(task, 0, NodeConnection.TICK_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    /** Sets the addresses and certificates for new connections, and closes connections to changed addresses. */
+    public void configure(Map<String, Route> newRoutes, @Nullable SSLContext newTls) {
+        Map<String, Route> old = routes;
+        routes = Map.copyOf(newRoutes);
+        tls = newTls;
+        connections.forEach((connection, peer) -> {
+            if (!Objects.equals(old.get(peer), newRoutes.get(peer))) {
+                connection.close();
+            }
+        });
+    }
+
+    /** Binds a port and returns its number. Each connection gets a thread and a handler. */
+    public int listen(String host, int port, Supplier<NodeHandler> handlers) throws IOException {
+        var listener = new ServerSocket();
+        listeners.add(listener);
+        try {
+            listener.bind(new InetSocketAddress(host, port), MAX_CONNECTIONS_PER_PORT);
+        } catch (IOException e) {
+            throw new IOException("cannot listen on cluster port " + host + ":" + port + ": " + e.getMessage(), e);
+        }
+        acceptors.add(Thread.ofPlatform().daemon().name("cluster-acceptor").start(() -> accept(listener, handlers)));
+        return listener.getLocalPort();
+    }
+
+    private void accept(ServerSocket listener, Supplier<NodeHandler> handlers) {
+        var pending = new PendingHandshakes();
+        var permits = new Semaphore(MAX_CONNECTIONS_PER_PORT);
+        try {
+            while (!listener.isClosed()) {
+                try {
+                    Socket socket = listener.accept();
+                    NodeConnection connection = register(socket, "");
+                    if (pending.add(connection, socket.getInetAddress()) instanceof InetAddress source) {
+                        warn("too many unauthenticated connections, most from " + source.getHostAddress(), null);
+                    }
+                    Thread.ofPlatform()
+                            .daemon()
+                            .name("cluster-peer")
+                            .start(() -> serve(connection, handlers, pending, permits));
+                } catch (IOException e) {
+                    if (!listener.isClosed()) {
+                        warn("cannot accept a connection: " + e, null);
+                    }
+                    // The process may be out of file descriptors.
+                    Thread.sleep(NodeConnection.TICK_MILLIS);
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void serve(
+            NodeConnection connection, Supplier<NodeHandler> handlers, PendingHandshakes pending, Semaphore permits) {
+        try (connection) {
+            try {
+                connection.accept(node, tls);
+            } finally {
+                pending.remove(connection);
+            }
+            if (!permits.tryAcquire()) {
+                warn("refusing a connection beyond the limit of " + MAX_CONNECTIONS_PER_PORT, null);
+                return;
+            }
+            try (NodeHandler handler = handlers.get()) {
+                connection.serve((type, payload) -> handle(handler, type, payload));
+            } finally {
+                permits.release();
+            }
+        } catch (IOException e) {
+            // The calling node reports the failure.
+            LOG.debug("Peer connection failed", e);
+        }
+    }
+
+    private byte[] handle(NodeHandler handler, NodeRequest type, byte[] payload) throws IOException {
+        try {
+            return handler.handle(type, payload);
+        } catch (RuntimeException e) {
+            warn("request " + type + " failed unexpectedly", e);
+            throw new IOException(NodePayload.describe(e), e);
+        }
+    }
+
+    private void warn(String problem, @Nullable Throwable cause) {
+        if ((cause == null ? connectionLog : requestLog).tryAcquire(System.nanoTime()) > 0) {
+            LogEvent.CLUSTER_PORT_FAILED.log(LOG, "Cluster port: {}", problem, cause);
+        }
+    }
+
+    /** Connects to the port of the peer that serves the given type of request. */
+    public NodeConnection connect(String peer, NodeRequest type) throws IOException {
+        Route route = routes.get(peer);
+        if (route == null) {
+            throw new IOException("node " + peer + " is not in cluster.nodes on node " + node);
+        }
+        int port =
+                switch (type) {
+                    case APPEND_ENTRIES, REQUEST_VOTE, START_ELECTION, CATCH_UP, LAST_ENTRY -> route.consensusPort();
+                    default -> route.transferPort();
+                };
+        // Ratis stops its threads by interrupting them, which only the socket of a channel notices.
+        NodeConnection connection = register(SocketChannel.open().socket(), peer);
+        connection.connect(peer, route.host(), port, tls);
+        return connection;
+    }
+
+    /** Sends one request on a new connection, at most once. */
+    public byte[] call(String peer, NodeRequest type, byte[] payload) throws IOException {
+        try (NodeConnection connection = connect(peer, type)) {
+            return connection.call(type, payload);
+        }
+    }
+
+    private NodeConnection register(Socket socket, String peer) {
+        var connection = new NodeConnection(socket, timeout);
+        connections.put(connection, peer);
+        if (timer.isShutdown()) {
+            connection.close();
+        }
+        return connection;
+    }
+
+    /** Releases the ports and fails all requests. */
+    @Override
+    public void close() {
+        timer.shutdown();
+        connections.keySet().forEach(NodeConnection::close);
+        try {
+            for (ServerSocket listener : listeners) {
+                listener.close();
+            }
+            for (Thread acceptor : acceptors) {
+                acceptor.interrupt();
+                acceptor.join();
+            }
+        } catch (IOException e) {
+            LOG.debug("Closing a cluster port failed", e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,21 @@
+package io.sluicemq.cluster.net;
+
+/** The requests between nodes. The ordinal is the wire code, so new constants go last. */
+public enum NodeRequest {
+    APPEND_ENTRIES,
+    REQUEST_VOTE,
+    START_ELECTION,
+    /** Tells a follower which entry it must have applied to continue from the leader's log. */
+    CATCH_UP,
+    STATUS,
+    JOIN,
+    OPEN_SNAPSHOT,
+    READ_SNAPSHOT,
+    ADMIN,
+    /** An opaque request for the leader's server. */
+    APPLICATION,
+    /** Returns the term and index at which the consensus log ends. */
+    LAST_ENTRY,
+    /** Exchanges the generations that two members know. Precedes each vote request on its connection. */
+    GENERATIONS
+}

@@ -1,0 +1,49 @@
+package io.sluicemq.management.metrics;
+
+import static io.sluicemq.management.metrics.MetricDefinition.counter;
+import static io.sluicemq.management.metrics.MetricDefinition.gauge;
+
+import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.bridge.BridgeStatus;
+import java.util.List;
+import java.util.Map;
+import java.util.function.ToLongFunction;
+import java.util.stream.Collectors;
+
+/** Defines the metrics of bridges and federations. Series are per entry, so queues do not add to their number. */
+final class BridgeMetrics {
+
+    static final List<MetricDefinition> ALL = List.of(
+            gauge("sluicemq_link_connections", "Open connections of a bridge or federation; 0 while it is down.",
+                    sum(entry -> entry.state() == BridgeState.FLOWING ? 1 : 0)).by("vhost", "link"),
+            gauge("sluicemq_link_destinations", "Linked queues and topics, by [state](links.md#link-states).",
+                    BridgeMetrics::states).by("vhost", "link", "state"),
+            counter("sluicemq_link_sent_total", "Messages sent to the other broker.", sum(BridgeStatus::sent))
+                    .by("vhost", "link"),
+            counter("sluicemq_link_received_total", "Messages received from the other broker.",
+                    sum(BridgeStatus::received)).by("vhost", "link"),
+            gauge("sluicemq_link_in_doubt_messages",
+                    "Messages held until the other broker reports whether it has them.",
+                    sum(entry -> entry.links().stream().mapToLong(BridgeStatus.Destination::inDoubt).sum()))
+                    .by("vhost", "link"));
+
+    private BridgeMetrics() {}
+
+    private static MetricDefinition.Source sum(ToLongFunction<BridgeStatus> value) {
+        return (data, points) -> totals(data, value)
+                .forEach((labels, total) -> points.add(total, labels.get(0), labels.get(1)));
+    }
+
+    private static void states(MetricsScrapeData data, MetricSampleBuilder points) {
+        for (BridgeState state : BridgeState.values()) {
+            totals(data, entry -> entry.links().stream().filter(link -> link.state() == state).count())
+                    .forEach((labels, total) -> points.add(total, labels.get(0), labels.get(1), state.label()));
+        }
+    }
+
+    /** Several peers may use the same name for their entries. */
+    private static Map<List<String>, Long> totals(MetricsScrapeData data, ToLongFunction<BridgeStatus> value) {
+        return data.server().links().stream().collect(Collectors.groupingBy(
+                entry -> List.of(entry.virtualHost(), entry.name()), Collectors.summingLong(value)));
+    }
+}

@@ -1,0 +1,199 @@
+package io.sluicemq.server.config;
+
+import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.bridge.BridgePeerConfig;
+import io.sluicemq.api.bridge.BridgePolicy;
+import io.sluicemq.api.bridge.BridgeTlsConfig;
+import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.base.option.ConfigEntry;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.transport.PemFiles;
+import io.sluicemq.transport.TlsFileException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.security.PrivateKey;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Validates one entry of {@code bridges} or {@code federations}, and reads the files that it refers to. */
+public final class BridgeConfigReader {
+
+    private static final int MAX_PASSWORD_BYTES = 64 * 1024;
+
+    private final ConfigValues entry;
+    private final boolean bridge;
+    private final String path;
+    private final List<ConfigProblem> problems;
+
+    private BridgeConfigReader(ConfigSectionList list, ConfigValues entry, List<ConfigProblem> problems) {
+        this.entry = entry;
+        this.bridge = list.equals(BridgeConfigKeys.BRIDGES);
+        this.path = list.key() + "[" + entry.get(BridgeConfigKeys.NAME) + "]";
+        this.problems = problems;
+    }
+
+    /** Reads both lists from settings whose individual values are valid. */
+    public static List<BridgeConfig> read(ConfigValues settings) throws ConfigException {
+        List<ConfigProblem> problems = new ArrayList<>();
+        Map<String, BridgeConfig> links = new LinkedHashMap<>();
+        for (ConfigSectionList list : List.of(BridgeConfigKeys.BRIDGES, BridgeConfigKeys.FEDERATIONS)) {
+            for (ConfigValues entry : settings.list(list)) {
+                BridgeConfigReader reader = new BridgeConfigReader(list, entry, problems);
+                BridgeConfig link = reader.link(settings.get(ServerConfigKeys.VIRTUAL_HOSTS));
+                if (links.putIfAbsent(link.name(), link) != null) {
+                    reader.report(BridgeConfigKeys.NAME,
+                            "has the name of a bridge: expected a name that is unique across both lists");
+                }
+            }
+        }
+        if (!problems.isEmpty()) {
+            throw new ConfigException(problems);
+        }
+        return List.copyOf(links.values());
+    }
+
+    private BridgeConfig link(List<String> virtualHosts) {
+        String virtualHost = entry.get(BridgeConfigKeys.VIRTUAL_HOST);
+        if (!virtualHosts.contains(virtualHost)) {
+            report(BridgeConfigKeys.VIRTUAL_HOST, "refers to unknown virtual host '" + virtualHost
+                    + "': expected one of virtual-hosts: " + String.join(", ", virtualHosts));
+        }
+        if (entry.get(BridgeConfigKeys.NAME).contains(" ")) {
+            // The name of a peer's entry is stored as "NAME from NODE".
+            report(BridgeConfigKeys.NAME, "has a space in its name: expected a name such as site-b");
+        }
+        Duration timeout = entry.get(BridgeConfigKeys.IN_DOUBT_TIMEOUT);
+        return new BridgeConfig(
+                entry.get(BridgeConfigKeys.NAME), virtualHost, peer(), policy(),
+                timeout.equals(BridgeConfigKeys.NO_TIMEOUT) ? null : timeout);
+    }
+
+    private BridgePolicy policy() {
+        BridgePolicy policy = new BridgePolicy(
+                mode(),
+                entry.get(BridgeConfigKeys.QUEUES),
+                entry.get(BridgeConfigKeys.EXCLUDE),
+                entry.get(BridgeConfigKeys.TOPICS),
+                bridge ? entry.get(BridgeConfigKeys.DISPATCH_TYPE) : BridgePolicy.DispatchType.ALWAYS_SYNC,
+                bridge ? 0 : entry.get(BridgeConfigKeys.CONSUMER_WINDOW),
+                entry.get(BridgeConfigKeys.PREFETCH),
+                entry.get(BridgeConfigKeys.DUPLEX),
+                entry.get(BridgeConfigKeys.MAX_HOPS));
+        if (policy.queues().isEmpty() && policy.topics().isEmpty()) {
+            report(BridgeConfigKeys.QUEUES, "links nothing: expected at least one pattern in queues or topics");
+        }
+        if (policy.duplex() && policy.mode() == BridgePolicy.Mode.BRIDGE_ALWAYS && !policy.queues().isEmpty()) {
+            report(BridgeConfigKeys.DUPLEX,
+                    "combines duplex with forward: always, so both brokers would give their messages away:"
+                            + " expected forward: on-demand for queues");
+        }
+        return policy;
+    }
+
+    private BridgePolicy.Mode mode() {
+        if (!bridge) {
+            return BridgePolicy.Mode.FEDERATION;
+        }
+        return entry.get(BridgeConfigKeys.FORWARD).equals("always")
+                ? BridgePolicy.Mode.BRIDGE_ALWAYS
+                : BridgePolicy.Mode.BRIDGE_ON_DEMAND;
+    }
+
+    private BridgePeerConfig peer() {
+        List<BridgeUrl> urls =
+                entry.get(BridgeConfigKeys.URLS).stream().map(url -> BridgeUrl.parse(url).orElseThrow()).toList();
+        if (urls.isEmpty()) {
+            report(BridgeConfigKeys.URLS, "has no urls: expected at least one, such as amqp://host:5672");
+        }
+        if (entry.has(BridgeConfigKeys.TLS) && !urls.stream().allMatch(BridgeUrl::tls)) {
+            report(BridgeConfigKeys.TLS, "has tls and an unencrypted URL: expected only amqps URLs");
+        }
+        String address = entry.find(BridgeConfigKeys.REMOTE_ADDRESS).orElse(null);
+        if (address != null && address.replace("{name}", "").contains("{")) {
+            report(BridgeConfigKeys.REMOTE_ADDRESS, "has an unknown placeholder in remote-address: expected only {name}");
+        }
+        return new BridgePeerConfig(
+                urls,
+                entry.find(BridgeConfigKeys.USER).orElse(null),
+                password(),
+                tls(entry.section(BridgeConfigKeys.TLS)),
+                entry.find(BridgeConfigKeys.REMOTE_VIRTUAL_HOST).orElse(null),
+                address,
+                entry.get(BridgeConfigKeys.MAX_RETRY_INTERVAL));
+    }
+
+    private String password() {
+        boolean inline = entry.has(BridgeConfigKeys.PASSWORD);
+        boolean inFile = entry.has(BridgeConfigKeys.PASSWORD_FILE);
+        if (inline && inFile) {
+            report(BridgeConfigKeys.PASSWORD_FILE, "has both password and password-file: expected only one");
+        } else if (entry.has(BridgeConfigKeys.USER) != (inline || inFile)) {
+            report(BridgeConfigKeys.USER,
+                    "has incomplete credentials: expected user with password or password-file, or none of them");
+        } else if (inFile) {
+            try (InputStream in = Files.newInputStream(entry.get(BridgeConfigKeys.PASSWORD_FILE))) {
+                String text = new String(in.readNBytes(MAX_PASSWORD_BYTES), StandardCharsets.UTF_8);
+                return BridgeConfigKeys.PASSWORD.parse(text.lines().findFirst().orElse(""));
+            } catch (IOException e) {
+                String reason = e instanceof NoSuchFileException ? "no such file" : e.toString();
+                reportFile(entry, "", BridgeConfigKeys.PASSWORD_FILE, "a readable file (" + reason + ")");
+            } catch (InvalidOptionValueException e) {
+                reportFile(entry, "", BridgeConfigKeys.PASSWORD_FILE, "a file whose first line is " + e.expected());
+            }
+        }
+        return entry.find(BridgeConfigKeys.PASSWORD).orElse(null);
+    }
+
+    private BridgeTlsConfig tls(ConfigValues tls) {
+        if (tls.has(BridgeConfigKeys.TLS_CERTIFICATE) != tls.has(BridgeConfigKeys.TLS_KEY)) {
+            report(BridgeConfigKeys.TLS, "has only one of tls.certificate and tls.key: expected both or none");
+            return BridgeTlsConfig.DEFAULT;
+        }
+        List<X509Certificate> trusted = certificates(tls, BridgeConfigKeys.TLS_CA);
+        List<X509Certificate> chain = certificates(tls, BridgeConfigKeys.TLS_CERTIFICATE);
+        try {
+            PrivateKey key =
+                    chain.isEmpty()
+                            ? null
+                            : PemFiles.privateKey(tls.get(BridgeConfigKeys.TLS_KEY), chain.getFirst().getPublicKey());
+            return new BridgeTlsConfig(trusted, chain, key, TlsConfig.minVersion(tls).protocols());
+        } catch (TlsFileException e) {
+            reportFile(tls, "tls.", BridgeConfigKeys.TLS_KEY,
+                    "a file with the certificate's private key (" + e.getMessage() + ")");
+            return BridgeTlsConfig.DEFAULT;
+        }
+    }
+
+    private List<X509Certificate> certificates(ConfigValues tls, Option<Path> option) {
+        try {
+            return tls.has(option)
+                    ? List.of(PemFiles.certificates(TlsFileException.Part.CERTIFICATE, tls.get(option)))
+                    : List.of();
+        } catch (TlsFileException e) {
+            reportFile(tls, "tls.", option, "a file with certificates (" + e.getMessage() + ")");
+            return List.of();
+        }
+    }
+
+    private void report(ConfigEntry key, String message) {
+        problems.add(ConfigProblem.of(entry.location(key), path + "." + key.key(), path + " " + message));
+    }
+
+    private void reportFile(ConfigValues section, String prefix, Option<Path> option, String expected) {
+        problems.add(ConfigProblem.invalidValue(
+                section.location(option), path + "." + prefix + option.key(), option, section.get(option).toString(),
+                expected));
+    }
+}

@@ -1,0 +1,248 @@
+package io.sluicemq.interop.link;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.rabbitmq.client.MessageProperties;
+import com.rabbitmq.client.ReturnListener;
+import io.sluicemq.api.bridge.BridgeState;
+import jakarta.jms.MessageConsumer;
+import jakarta.jms.Session;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Topics across bridges and federations. */
+class BridgedTopicsTest extends LinkedBrokers {
+
+    private static final String TOPICS = "amq.topic";
+    private static final int PROBE = -1;
+
+    private static Subscriber subscribe(Node node, String exchange, String key) throws Exception {
+        String queue = node.channel.queueDeclare().getQueue();
+        node.channel.queueBind(queue, exchange, key);
+        return node.consume(queue, 0, true);
+    }
+
+    /** Returns whether the message reached a queue. */
+    private static boolean publish(Node node, String exchange, String key, int number) throws Exception {
+        AtomicBoolean routed = new AtomicBoolean(true);
+        ReturnListener listener = node.channel.addReturnListener(returned -> routed.set(false));
+        node.channel.basicPublish(exchange, key, true, MessageProperties.PERSISTENT_BASIC, Node.body(number));
+        node.channel.waitForConfirmsOrDie(30_000);
+        node.channel.removeReturnListener(listener);
+        return routed.get();
+    }
+
+    private static void awaitRouted(Node node, String exchange, String key, boolean routed) {
+        eventually(() -> assertThat(publish(node, exchange, key, PROBE))
+                .as("%s: %s", key, node.broker.links())
+                .isEqualTo(routed));
+    }
+
+    /** Waits until the subscriber's interest has reached the node. */
+    private static void awaitPath(Node from, String key, Subscriber subscriber) {
+        eventually(() -> {
+            publish(from, TOPICS, key, -from.port());
+            assertThat(subscriber.received()).contains(-from.port());
+        });
+    }
+
+    private static void awaitNumbers(Subscriber subscriber, Integer... numbers) {
+        eventually(() -> assertThat(subscriber.received()).filteredOn(each -> each >= 0).containsExactly(numbers));
+    }
+
+    @Test
+    void shouldCrossOnceForSubscribersOfBothProtocols() throws Exception {
+        Node a = start("a", "");
+        Node b = start("b", "");
+        Session jms = b.jms();
+        MessageConsumer consumer = jms.createConsumer(jms.createTopic("prices.eu"));
+        Subscriber wildcard = subscribe(b, TOPICS, "#");
+        a.reload(entry("bridges", b.port(), "topics: ['prices.*', '*.eu'], exclude: [prices.local]"));
+        awaitRouted(a, TOPICS, "prices.us", true);
+        awaitRouted(a, TOPICS, "news.eu", true);
+
+        assertThat(publish(a, TOPICS, "prices.local", 8)).isFalse();
+        assertThat(publish(a, TOPICS, "other", 9)).isFalse();
+        publish(a, TOPICS, "prices.eu", 1);
+
+        awaitNumbers(wildcard, 1);
+        assertThat(consumer.receive(30_000).getBody(byte[].class)).isEqualTo(Node.body(1));
+        eventually(() -> assertThat(a.status().sent()).as("two probes and the message").isEqualTo(3));
+    }
+
+    @Test
+    void shouldFollowTheBindingsOfANamedExchange() throws Exception {
+        Node a = start("a", "");
+        Node b = start("b", "").declare("q");
+        b.channel.exchangeDeclare("events", "direct");
+        String padding = "x".repeat(200);
+        for (int i = 0; i < 30; i++) {
+            b.channel.queueBind("q", "events", i + padding);
+        }
+        b.reload(entry("federations", a.port(), "topics: [events]"));
+        b.awaitLink("(topic events)", BridgeState.FLOWING);
+        a.channel.exchangeDeclare("events", "direct");
+        for (int i = 0; i < 30; i++) {
+            awaitRouted(a, "events", i + padding, true);
+        }
+        b.awaitReady("q", 30);
+
+        b.channel.queueUnbind("q", "events", 0 + padding);
+        b.channel.queueBind("q", "events", "");
+
+        awaitRouted(a, "events", "", true);
+        awaitRouted(a, "events", 0 + padding, false);
+    }
+
+    @Test
+    void shouldCollectOnlyForDurableSubscribersWhileThePeerIsDown() throws Exception {
+        Node a = start("a", "");
+        Node b = start("b", entry("federations", a.port(), "topics: ['#']")).declare("q");
+        b.channel.queueBind("q", TOPICS, "durable");
+        subscribe(b, TOPICS, "transient");
+        awaitRouted(a, TOPICS, "transient", true);
+
+        b.broker.close();
+        awaitRouted(a, TOPICS, "transient", false);
+        publish(a, TOPICS, "durable", 1);
+        a.broker.close();
+        a = start("a", "");
+        publish(a, TOPICS, "durable", 2);
+        b = start("b", entry("federations", a.port(), "topics: ['#']"));
+
+        awaitNumbers(b.consume("q", 0, true), 1, 2);
+    }
+
+    @Test
+    void shouldStoreAndForwardUntilAStaticBridgeIsRemoved() throws Exception {
+        Node b = start("b", "");
+        Subscriber subscriber = subscribe(b, TOPICS, "t");
+        Node a = start("a", entry("bridges", b.port(), "forward: always, topics: [t], remote-virtual-host: missing"));
+        assertThat(publish(a, TOPICS, "t", 1)).isTrue();
+        assertThat(a.status().links().getFirst().queue()).startsWith("amq.link.link.t.");
+
+        a.reload(entry("bridges", b.port(), "forward: always, topics: [t]"));
+        awaitNumbers(subscriber, 1);
+
+        a.reload("");
+        awaitRouted(a, TOPICS, "t", false);
+    }
+
+    @Test
+    void shouldNotDelayOtherPatternsForAFullSubscription() throws Exception {
+        Node b = start("b", "address-settings: [{match: q, max-size-messages: 2, address-full-policy: block}]")
+                .declare("q");
+        b.channel.queueBind("q", TOPICS, "slow");
+        Subscriber fast = subscribe(b, TOPICS, "fast");
+        Node a = start("a", entry("bridges", b.port(), "forward: always, topics: [slow, fast]"));
+        for (int i = 0; i < 5; i++) {
+            publish(a, TOPICS, "slow", i);
+        }
+        b.awaitReady("q", 2);
+
+        publish(a, TOPICS, "fast", 1);
+
+        awaitNumbers(fast, 1);
+        b.awaitLink("(topic slow)", BridgeState.NO_ROOM, "'q'");
+        b.consume("q", 1, true).awaitInOrder(5);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 10})
+    void shouldReachEachBrokerOfARingOnceWithinTheHopLimit(int maxHops) throws Exception {
+        String keys = "topics: [t], max-hops: " + maxHops;
+        Node c = start("c", "");
+        Node b = start("b", entry("bridges", c.port(), keys));
+        Node a = start("a", entry("bridges", b.port(), keys));
+        c.reload(entry("bridges", a.port(), keys));
+        Subscriber onC = subscribe(c, TOPICS, "t");
+        awaitPath(maxHops == 1 ? b : a, "t", onC);
+        Subscriber onA = subscribe(a, TOPICS, "t");
+        Subscriber onB = subscribe(b, TOPICS, "t");
+        awaitPath(a, "t", onB);
+        awaitPath(c, "t", onA);
+
+        // Each later message follows any copy of the first, which shows that there is none.
+        publish(a, TOPICS, "t", 1);
+        awaitNumbers(onB, 1);
+        if (maxHops > 1) {
+            awaitNumbers(onC, 1);
+        }
+        publish(b, TOPICS, "t", 2);
+        awaitNumbers(onC, maxHops == 1 ? new Integer[] {2} : new Integer[] {1, 2});
+        if (maxHops > 1) {
+            awaitNumbers(onA, 1, 2);
+        }
+        publish(c, TOPICS, "t", 3);
+        awaitNumbers(onA, maxHops == 1 ? new Integer[] {1, 3} : new Integer[] {1, 2, 3});
+    }
+
+    @Test
+    void shouldNotEchoOverADuplexLink() throws Exception {
+        Node a = start("a", "");
+        Node b = start("b", entry("federations", a.port(), "topics: [t], duplex: true, max-hops: 5"));
+        Subscriber onA = subscribe(a, TOPICS, "t");
+        Subscriber onB = subscribe(b, TOPICS, "t");
+        awaitPath(a, "t", onB);
+        awaitPath(b, "t", onA);
+
+        publish(a, TOPICS, "t", 1);
+        awaitNumbers(onB, 1);
+        publish(b, TOPICS, "t", 2);
+
+        awaitNumbers(onA, 1, 2);
+        onA.channel().close();
+        onB.channel().close();
+        awaitRouted(a, TOPICS, "t", false);
+        awaitRouted(b, TOPICS, "t", false);
+    }
+
+    @Test
+    void shouldIgnoreCcKeysOutsideTheEntryOrThePermissions() throws Exception {
+        Node b = start("b", "");
+        List<String> keys = List.of("outside", "t.excluded", "t.denied", "second");
+        for (String key : keys) {
+            b.declare(key).channel.queueBind(key, TOPICS, key);
+        }
+        b.reload("""
+                users:
+                  - name: guest
+                    password: guest
+                    link: true
+                    permissions:
+                      - {virtual-host: /, configure: ['#'], read: ['#'], write: [t.a, outside, t.excluded, second]}
+                """);
+        String topics = "forward: always, topics: ['t.*', second], exclude: [t.excluded]";
+        Node a = start("a", entry("bridges", b.port(), topics));
+
+        var properties = MessageProperties.BASIC.builder().headers(Map.of("CC", keys, "BCC", keys));
+        a.channel.basicPublish(TOPICS, "t.a", properties.build(), Node.body(0));
+
+        eventually(() -> assertThat(a.status().sent()).isEqualTo(1));
+        keys.forEach(key -> b.awaitReady(key, key.equals("second") ? 1 : 0));
+    }
+
+    @Test
+    void shouldStopCollectingForARemovedFederationButNotForAChangedOne() throws Exception {
+        Node a = start("a", "");
+        String federation = entry("federations", a.port(), "topics: [t]");
+        Node b = start("b", federation).declare("q");
+        b.channel.queueBind("q", TOPICS, "t");
+        awaitRouted(a, TOPICS, "t", true);
+
+        b.reload(entry("federations", a.port(), "topics: [t], remote-virtual-host: missing"));
+        eventually(() -> assertThat(b.status().state()).isEqualTo(BridgeState.REFUSED));
+        assertThat(publish(a, TOPICS, "t", 1)).isTrue();
+        b.reload(federation);
+        awaitNumbers(b.consume("q", 0, true), 1);
+
+        b.reload("");
+        awaitRouted(a, TOPICS, "t", false);
+        b.reload(federation);
+        awaitRouted(a, TOPICS, "t", true);
+    }
+}

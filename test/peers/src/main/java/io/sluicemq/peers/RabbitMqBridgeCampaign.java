@@ -1,0 +1,64 @@
+package io.sluicemq.peers;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code test/run rabbitmq-links}: runs the {@link PeerScenarios} against RabbitMQ 4. */
+@Command(name = "test/run rabbitmq-links", mixinStandardHelpOptions = true, showDefaultValues = true,
+        description = "Bridges to and federates from RabbitMQ 4. Exits with 1 if a scenario fails.")
+public final class RabbitMqBridgeCampaign implements Callable<Integer> {
+
+    @Option(names = "--prefix", paramLabel = "DIR",
+            description = "A conda environment with rabbitmq-server; micromamba creates it if it is missing.")
+    private Path prefix = Path.of(System.getProperty("user.home"), ".cache", "sluicemq-peers", "rabbitmq-4.2");
+
+    @Option(names = "--queue-type", paramLabel = "TYPE", description = "classic or quorum.")
+    private String queueType = "classic";
+
+    public static void main(String[] arguments) {
+        System.exit(new CommandLine(new RabbitMqBridgeCampaign()).execute(arguments));
+    }
+
+    @Override
+    public Integer call() throws Exception {
+        if (!Files.exists(prefix) && !install()) {
+            return 2;
+        }
+        RabbitMqPeer peer = new RabbitMqPeer(queueType);
+        int failures = 0;
+        try {
+            System.out.println(
+                    "RabbitMQ " + peer.start(prefix.toAbsolutePath().resolve("bin")) + ", " + queueType + " queues");
+            for (var scenario : new PeerScenarios(peer).all().entrySet()) {
+                try {
+                    scenario.getValue().run();
+                    System.out.println("passed  " + scenario.getKey());
+                } catch (Exception | AssertionError e) {
+                    failures++;
+                    System.out.println("FAILED  " + scenario.getKey() + ": " + e);
+                }
+            }
+        } finally {
+            peer.stop();
+        }
+        return failures == 0 ? 0 : 1;
+    }
+
+    private boolean install() throws InterruptedException {
+        List<String> command =
+                List.of("micromamba", "create", "-y", "-q", "-p", prefix.toString(), "-c", "conda-forge",
+                        "rabbitmq-server=4.2");
+        try {
+            return new ProcessBuilder(command).inheritIO().start().waitFor() == 0;
+        } catch (IOException e) {
+            System.err.println("Cannot install RabbitMQ; install micromamba or pass --prefix: " + e.getMessage());
+            return false;
+        }
+    }
+}

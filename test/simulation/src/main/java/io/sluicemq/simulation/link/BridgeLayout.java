@@ -1,0 +1,80 @@
+package io.sluicemq.simulation.link;
+
+import static io.sluicemq.simulation.SimulationProfile.oneOf;
+
+import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.bridge.BridgePeerConfig;
+import io.sluicemq.api.bridge.BridgePolicy;
+import io.sluicemq.api.bridge.BridgeTlsConfig;
+import io.sluicemq.api.bridge.BridgeUrl;
+import java.time.Duration;
+import java.util.List;
+import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+
+/**
+ * The brokers of one run and their links. Messages flow from each broker to the next and, if {@code duplex}, back.
+ *
+ * @param ring whether the first broker follows the last
+ */
+record BridgeLayout(int brokers, boolean ring, BridgePolicy.Mode mode, boolean duplex, int maxHops) {
+
+    /** Its consumers may have selectors. */
+    static final String WORK = "q.work";
+    /** Has a length limit and rejects overflow. */
+    static final String BOUNDED = "q.bounded";
+    /** Each broker's durable subscription to {@link #TOPIC}. */
+    static final String SUBSCRIPTION = "subscription";
+
+    static final List<String> QUEUES = List.of(WORK, BOUNDED, SUBSCRIPTION);
+    static final String TOPIC = "news.today";
+
+    /** Nine consecutive seeds cover a pair, a chain and a ring in each mode. */
+    static BridgeLayout of(long seed, RandomGenerator random) {
+        int shape = Math.floorMod(seed, 3);
+        BridgePolicy.Mode mode = BridgePolicy.Mode.values()[Math.floorMod(seed / 3, 3)];
+        boolean duplex = mode != BridgePolicy.Mode.BRIDGE_ALWAYS && random.nextBoolean();
+        return new BridgeLayout(shape == 0 ? 2 : 3, shape == 2, mode, duplex, oneOf(random, 1, 2, 2, 5));
+    }
+
+    boolean onDemand() {
+        return mode != BridgePolicy.Mode.BRIDGE_ALWAYS;
+    }
+
+    /** Returns the length of the shortest route, which exceeds {@code maxHops} if there is none. */
+    int hops(int from, int to) {
+        return duplex ? Math.min(forwardHops(from, to), forwardHops(to, from)) : forwardHops(from, to);
+    }
+
+    private int forwardHops(int start, int end) {
+        return ring || start <= end ? Math.floorMod(end - start, brokers) : Integer.MAX_VALUE;
+    }
+
+    /** Returns whether a consumer on this broker must receive a queue's messages, wherever they are. */
+    boolean attractsAll(int broker) {
+        return (onDemand() || !ring) && IntStream.range(0, brokers).allMatch(from -> hops(from, broker) <= maxHops);
+    }
+
+    /** Returns a broker's entries, with new random windows. A URL's port is the index of the peer. */
+    List<BridgeConfig> entries(int broker, RandomGenerator random) {
+        boolean pulls = mode == BridgePolicy.Mode.FEDERATION;
+        int peer = pulls ? broker - 1 : broker + 1;
+        if (!ring && (peer < 0 || peer == brokers)) {
+            return List.of();
+        }
+        List<BridgeUrl> urls = List.of(new BridgeUrl(false, "broker", Math.floorMod(peer, brokers)));
+        BridgePolicy policy = new BridgePolicy(
+                mode,
+                List.of("q.#"),
+                List.of(),
+                List.of("news.#"),
+                pulls || random.nextBoolean() ? BridgePolicy.DispatchType.ALWAYS_SYNC : BridgePolicy.DispatchType.AUTO,
+                pulls ? oneOf(random, 0, 0, 20_000) : 0,
+                oneOf(random, 1, 4, 20, 1000),
+                duplex,
+                maxHops);
+        BridgePeerConfig login =
+                new BridgePeerConfig(urls, null, null, BridgeTlsConfig.DEFAULT, null, null, Duration.ofMillis(100));
+        return List.of(new BridgeConfig("link", "/", login, policy, null));
+    }
+}

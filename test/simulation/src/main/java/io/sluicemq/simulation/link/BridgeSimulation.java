@@ -1,0 +1,225 @@
+package io.sluicemq.simulation.link;
+
+import static io.sluicemq.simulation.SimulationProfile.oneOf;
+
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.simulation.InvariantViolationError;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.random.RandomGenerator;
+
+/**
+ * One deterministic run of linked brokers, on the caller's thread in virtual time. The seed chooses the layout, client
+ * actions, scheduling and faults. After the faults end, the links must serve the remaining consumers and then fall
+ * silent. Finally, consumers on every broker must find each confirmed message exactly once.
+ */
+public final class BridgeSimulation {
+
+    /** Exceeds the brokers' timeouts and retry intervals. */
+    private static final long QUIET_NANOS = TimeUnit.SECONDS.toNanos(12);
+
+    private static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+    private static final int MAX_SETTLING_ROUNDS = 30_000;
+
+    final RandomGenerator random;
+    final BridgeLayout layout;
+    final TransferLedger ledger;
+    final List<SimulatedNode> nodes = new ArrayList<>();
+    boolean losesRefusals;
+
+    private final List<CompletableFuture<?>> operations = new ArrayList<>();
+    private long elapsedNanos;
+    private long activeNanos;
+    private int crashes;
+    private int cuts;
+
+    /** @param forwarded the deliveries of messages that had crossed a link */
+    public record Totals(long forwarded, long crashes, long cuts) {
+        Totals plus(Totals other) {
+            return new Totals(forwarded + other.forwarded, crashes + other.crashes, cuts + other.cuts);
+        }
+    }
+
+    private BridgeSimulation(long seed) {
+        random = new SplittableRandom(seed);
+        layout = BridgeLayout.of(seed, random);
+        ledger = new TransferLedger(layout);
+    }
+
+    /** @throws AssertionError with a replay command and the brokers' states; its root cause is the violation */
+    public static Totals run(long seed, int steps) {
+        BridgeSimulation simulation = new BridgeSimulation(seed);
+        try {
+            simulation.start();
+            simulation.runWorkload(steps);
+            simulation.finish();
+            return new Totals(simulation.ledger.forwarded(), simulation.crashes, simulation.cuts);
+        } catch (RuntimeException | AssertionError e) {
+            StringBuilder report = new StringBuilder("repeat with: test/run simulate-links --seed " + seed + " --steps "
+                    + steps + "\n" + simulation.layout + " after " + Duration.ofNanos(simulation.elapsedNanos));
+            for (SimulatedNode node : simulation.nodes) {
+                try {
+                    report.append('\n').append(node.describe());
+                } catch (RuntimeException | AssertionError later) {
+                    e.addSuppressed(later);
+                }
+            }
+            throw new AssertionError(report.toString(), e);
+        }
+    }
+
+    <T> T pick(List<T> choices) {
+        return choices.get(random.nextInt(choices.size()));
+    }
+
+    long elapsedNanos() {
+        return elapsedNanos;
+    }
+
+    /** Records a delivery, or a frame other than a heartbeat. */
+    void onActivity() {
+        activeNanos = elapsedNanos;
+    }
+
+    /** The operation must not fail, but a crash may keep it from completing. */
+    void expectSuccess(CompletableFuture<?> operation) {
+        operations.add(operation);
+    }
+
+    private void start() {
+        for (int i = 0; i < layout.brokers(); i++) {
+            nodes.add(new SimulatedNode(this, i));
+        }
+        runUntilQuiet();
+        onAllClients(BridgeWorkload::declareQueues);
+        runUntilQuiet();
+    }
+
+    private void runWorkload(int steps) {
+        losesRefusals = random.nextInt(3) > 0;
+        int stepsPerFault = oneOf(random, 8, 20, 60);
+        int maxRounds = oneOf(random, 4, 12, 30);
+        for (int step = 0; step < steps; step++) {
+            SimulatedNode node = pick(nodes);
+            if (random.nextInt(stepsPerFault) == 0) {
+                injectFault(node);
+            } else if (node.diskStalled && random.nextInt(12) == 0) {
+                cut(node);
+            } else if (random.nextInt(20) > 0) {
+                node.client.run(BridgeWorkload::act);
+            } else if (node.hasFailed() || (node.diskStalled && random.nextBoolean())) {
+                crash(node);
+            } else {
+                node.repairDisk();
+            }
+            for (int i = random.nextInt(maxRounds); i > 0; i--) {
+                stepAll(0.6);
+            }
+            passTime(random.nextLong(random.nextInt(100) == 0 ? QUIET_NANOS : 3 * TICK_NANOS));
+        }
+    }
+
+    private void injectFault(SimulatedNode node) {
+        switch (random.nextInt(17)) {
+            case 0, 1 -> crash(node);
+            case 2, 3, 12, 13 -> node.diskStalled = true;
+            case 4, 5 -> node.engine.finalCheckpoint();
+            case 6, 7 -> node.setLimits(randomLimits());
+            case 8 -> node.reloadLinks();
+            case 9 -> node.disk.setCapacityBytes(node.disk.usedBytes() + random.nextInt(40_000));
+            case 10 -> node.sockets.forEach(socket -> socket.delay(random.nextLong(50 * TICK_NANOS)));
+            case 11 -> node.disk.failSync(1 + random.nextInt(3));
+            default -> cut(node);
+        }
+    }
+
+    private void cut(SimulatedNode node) {
+        if (!node.sockets.isEmpty()) {
+            cuts++;
+            pick(node.sockets).cut();
+        }
+    }
+
+    private void crash(SimulatedNode node) {
+        crashes++;
+        node.crash();
+    }
+
+    private AddressSettings randomLimits() {
+        List<AddressSettings.Rule> rules = new ArrayList<>();
+        for (String queue : BridgeLayout.QUEUES) {
+            if (random.nextBoolean()) {
+                AddressFullPolicy policy =
+                        pick(List.of(AddressFullPolicy.BLOCK, AddressFullPolicy.FAIL, AddressFullPolicy.PAGE));
+                long bytes = oneOf(random, 4000, 20_000);
+                Long timeout = random.nextBoolean() ? null : Long.valueOf(5 * TICK_NANOS);
+                rules.add(new AddressSettings.Rule(queue, bytes, null, policy, null, null, timeout, null));
+            }
+        }
+        return new AddressSettings(rules);
+    }
+
+    private void finish() {
+        losesRefusals = false;
+        for (SimulatedNode node : nodes) {
+            if (node.hasFailed()) {
+                crash(node);
+            }
+            node.repairDisk();
+            node.setLimits(AddressSettings.NONE);
+        }
+        for (int i = 0; i < 10; i++) {
+            stepAll(1); // lets the clients connect
+        }
+        onAllClients(BridgeWorkload::acknowledgeAll);
+        if (!layout.onDemand()) {
+            // A static bridge retries a full queue for as long as it stays full.
+            onAllClients(client -> client.subscribe(BridgeLayout.BOUNDED, false));
+        }
+        runUntilQuiet();
+        List<TransferLedger.Copy> stranded = ledger.outstanding().stream()
+                .filter(copy -> nodes.stream()
+                        .flatMap(node -> node.client.consumers.stream())
+                        .anyMatch(consumer -> consumer.attracts(copy)))
+                .toList();
+        InvariantViolationError.unless(stranded.isEmpty(), "lost or stranded: %s", stranded);
+
+        BridgeLayout.QUEUES.forEach(queue -> onAllClients(client -> client.subscribe(queue, false)));
+        runUntilQuiet();
+        nodes.forEach(SimulatedNode::checkEmpty);
+        InvariantViolationError.unless(ledger.outstanding().isEmpty(), "lost: %s", ledger.outstanding());
+        operations.stream().filter(CompletableFuture::isDone).forEach(CompletableFuture::join);
+    }
+
+    private void onAllClients(Consumer<BridgeWorkload> action) {
+        nodes.forEach(node -> node.client.run(action));
+    }
+
+    private void runUntilQuiet() {
+        onActivity();
+        for (int round = 0; elapsedNanos - activeNanos < QUIET_NANOS; round++) {
+            InvariantViolationError.unless(round < MAX_SETTLING_ROUNDS, "loop: the links never become idle");
+            boolean worked = stepAll(0.6) || stepAll(1);
+            passTime(worked ? TICK_NANOS / 100 : Math.clamp(elapsedNanos - activeNanos, TICK_NANOS, 25 * TICK_NANOS));
+        }
+    }
+
+    private boolean stepAll(double probability) {
+        boolean worked = false;
+        for (SimulatedNode node : nodes) {
+            worked |= node.step(probability);
+        }
+        return worked;
+    }
+
+    private void passTime(long nanos) {
+        elapsedNanos += nanos;
+        nodes.forEach(node -> node.passTime(nanos));
+    }
+}

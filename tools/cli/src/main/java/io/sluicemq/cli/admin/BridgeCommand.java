@@ -1,0 +1,66 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.cli.CommandGroup;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.UnitFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+
+/** {@code sluicemq link}: acts on a bridge or federation. */
+@Command(
+        name = "link",
+        mixinStandardHelpOptions = true,
+        description = "Act on a bridge or federation.",
+        synopsisSubcommandLabel = "COMMAND",
+        subcommands = BridgeCommand.Release.class,
+        footer = {"", "'sluicemq get links' shows the state of each link.", "", "  sluicemq link release to-b"})
+public final class BridgeCommand extends CommandGroup {
+
+    @Command(
+            name = "release",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Make the in-doubt messages of a link ready again.",
+            footer = {
+                "",
+                "The other broker may already have these messages, so consumers can receive them twice. Use this",
+                "command only if that broker will not return: a reconnect resolves them without duplicates.",
+                "",
+                "  sluicemq link release to-b"
+            })
+    static final class Release implements Callable<Integer> {
+
+        @Parameters(paramLabel = "NAME", description = "Name of the bridge or federation.")
+        private String name;
+
+        @Mixin
+        private AdminSocketOptions socket;
+
+        @Mixin
+        private BrokerConnectionOptions broker;
+
+        @Mixin
+        private OutputFormatOption output;
+
+        @Override
+        public Integer call() {
+            return socket.isSelected(broker)
+                    ? socket.run(() -> print(socket.request("release", Map.of("name", name))))
+                    : broker.run(api -> print(api.post(
+                            HttpApiClient.path("links", api.virtualHost(), name, "release"), JsonYamlCodec.object())));
+        }
+
+        private int print(JsonNode response) {
+            String count = UnitFormat.count(response.path("released").asLong(), "in-doubt message");
+            output.print(response, () -> List.of("Released " + count + "."));
+            return 0;
+        }
+    }
+}

@@ -1,0 +1,203 @@
+package io.sluicemq.importer;
+
+import static io.sluicemq.importer.ImportedBridge.BRIDGES;
+import static io.sluicemq.importer.ImportedBridge.FEDERATIONS;
+import static io.sluicemq.importer.ImportedConfig.withoutPrefix;
+
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/** Translates the core bridges, federations and AMQP broker connections of Artemis and HornetQ. */
+final class ArtemisBridgeTranslator {
+
+    private static final String WINDOW = "consumer-window-size";
+    private static final Function<SourceNode, Object> WINDOW_SIZE = node -> {
+        if (node.bytes() < 0) {
+            throw node.unsupported("the window cannot be unlimited; messages are pulled in batches instead");
+        }
+        return node.bytes();
+    };
+
+    private static final List<SettingMapping> BRIDGE = List.of(
+            SettingMapping.same("max-retry-interval", SettingMapping::millis),
+            SettingMapping.of("forwarding-address", "remote-address", node -> withoutPrefix(node.text())));
+    private static final List<SettingMapping> UPSTREAM_CONNECTOR =
+            List.of(SettingMapping.of("consumerWindowSize", WINDOW, WINDOW_SIZE));
+    private static final List<SettingMapping> ADDRESS_POLICY =
+            List.of(SettingMapping.same("max-hops", ImportedBridge::hops));
+
+    private final ImportedConfig config;
+    private final ArtemisTranslator broker;
+    private final ArtemisAddressSettings addressSettings;
+    private final Map<String, SourceNode> connectors = new HashMap<>();
+    private final Set<SourceNode> unused = new HashSet<>();
+
+    ArtemisBridgeTranslator(ImportedConfig config, ArtemisTranslator broker, ArtemisAddressSettings addressSettings) {
+        this.config = config;
+        this.broker = broker;
+        this.addressSettings = addressSettings;
+    }
+
+    void translate() {
+        broker.each("connectors", "connector", node -> connectors.putIfAbsent(node.get("name").text(), node));
+        unused.addAll(connectors.values());
+        broker.each("bridges", "bridge", this::bridge);
+        broker.each("federations", "federation", federation -> {
+            federation.each("upstream", stream -> stream(federation, stream, FEDERATIONS));
+            federation.each("downstream", stream -> stream(federation, stream, BRIDGES));
+        });
+        broker.each("broker-connections", "amqp-connection", this::amqpConnection);
+        unused.forEach(node -> node.skip(ImportNote.Kind.NOT_NEEDED, "no imported bridge or federation uses it"));
+    }
+
+    private ImportedBridge link(SourceNode source, String list) {
+        source.refuse("discovery-group-ref", "discovery is not supported; use static-connectors");
+        ImportedBridge link = new ImportedBridge(source, list, source.get("name").text());
+        for (SourceNode reference : Stream.of("static-connectors/connector-ref", "connector-ref")
+                .flatMap(path -> source.all(path).stream()).toList()) {
+            String name = reference.find("connector-name").orElse(reference).text();
+            SourceNode connector = connectors.get(name);
+            if (connector == null) {
+                reference.approximated("the connector is not defined, so the URL is a placeholder; replace it");
+                link.urls.add("amqp://" + name.replaceAll("[^A-Za-z0-9.-]", "-") + ".invalid:61616");
+                continue;
+            }
+            SourceUri uri = ArtemisTranslator.transport(connector);
+            if (!uri.scheme().equals("tcp")) {
+                throw reference.unsupported("a link needs a TCP connector to another broker");
+            }
+            unused.remove(connector);
+            link.urls.add(uri.linkUrl(ArtemisTranslator.isSet(connector, "sslEnabled", "ssl-enabled"), 61616));
+            if (list.equals(FEDERATIONS)) {
+                SettingMapping.apply(UPSTREAM_CONNECTOR, connector, link.options);
+            }
+        }
+        return link;
+    }
+
+    private static void refuseChanges(SourceNode source) {
+        source.refuse("filter", "a link cannot filter messages; put the filter on its queue");
+        Stream.of("transformer", "transformer-class-name", "transformer-ref")
+                .forEach(name -> source.refuse(name, "a link cannot transform messages"));
+    }
+
+    private static void forwardAlways(ImportedBridge link) {
+        link.options.put("forward", "always").put("max-hops", ImportedBridge.MAX_HOPS);
+    }
+
+    private void bridge(SourceNode bridge) {
+        refuseChanges(bridge);
+        ImportedBridge link = link(bridge, BRIDGES);
+        link.login(bridge, "user");
+        link.queues.included.add(ImportedConfig.pattern(bridge, withoutPrefix(bridge.get("queue-name").text())));
+        bridge.find("forwarding-address").ifPresent(SourceNode::text); // another target would misroute messages
+        SettingMapping.apply(BRIDGE, bridge, link.options);
+        forwardAlways(link);
+        link.addTo(config);
+    }
+
+    /** An upstream is a federation. A downstream pulls from this broker, which an on-demand bridge achieves. */
+    private void stream(SourceNode federation, SourceNode stream, String list) {
+        federation.find("name").ifPresent(SourceNode::text);
+        ImportedBridge link = link(stream, list);
+        link.login(federation, "user");
+        link.login(stream, "user");
+        referencedPolicies(federation, stream, link, new HashSet<>());
+        if (list.equals(FEDERATIONS) && !link.options.has(WINDOW)) {
+            link.queues.included.stream()
+                    .flatMap(queue -> addressSettings.effective(queue, "default-" + WINDOW).stream()).findFirst()
+                    .ifPresentOrElse(size -> size.translate(node -> {
+                        link.options.put(WINDOW, WINDOW_SIZE.apply(node));
+                        node.approximated("applies only to federation; clients set their own window");
+                    }), () -> stream.approximated("messages are pulled in batches, as with consumerWindowSize=0"));
+        }
+        link.addTo(config);
+    }
+
+    private void referencedPolicies(SourceNode federation, SourceNode owner, ImportedBridge link, Set<String> seen) {
+        for (SourceNode reference : owner.all("policy")) {
+            String name = reference.get("ref").text();
+            SourceNode policy = federation.peek().stream()
+                    .filter(each -> each.name().contains("policy") && each.text("name", "").equals(name)).findFirst()
+                    .orElseThrow(() -> reference.invalid("the name of a policy of this federation"));
+            if (!seen.add(name)) {
+                continue;
+            }
+            if (policy.name().equals("policy-set")) {
+                referencedPolicies(federation, policy, link, seen);
+            } else {
+                policy(policy, link);
+            }
+        }
+    }
+
+    private void policy(SourceNode policy, ImportedBridge link) {
+        refuseChanges(policy);
+        policy.find("name").ifPresent(SourceNode::text);
+        boolean ofQueues = policy.name().endsWith("queue-policy");
+        ImportedBridge.Selection selection = ofQueues ? link.queues : link.topics;
+        policy.all("include").forEach(match -> selection.included.addAll(patterns(match)));
+        policy.all("exclude").forEach(match -> selection.excluded.addAll(patterns(match)));
+        if (!ofQueues) {
+            SettingMapping.apply(ADDRESS_POLICY, policy, link.options);
+        }
+    }
+
+    /** SluiceMQ matches only the queue's name, which usually equals the address. */
+    private List<String> patterns(SourceNode match) {
+        List<List<String>> restrictions = Stream.of("queue-match", "queue-name", "address-match", "match")
+                .flatMap(name -> match.find(name).stream())
+                .map(node -> broker.patterns(node).stream().map(ImportedConfig::withoutPrefix).toList())
+                .filter(patterns -> !patterns.equals(List.of("#"))).distinct().toList();
+        if (restrictions.size() > 1) {
+            match.approximated("only the name of the queue is matched, not its address");
+        }
+        return restrictions.isEmpty() ? List.of("#") : restrictions.getFirst();
+    }
+
+    private void amqpConnection(SourceNode connection) {
+        if (!connection.flag("auto-start", true)) {
+            throw connection.unsupported("a link always starts with the broker");
+        }
+        for (String side : List.of("local", "remote")) {
+            List<SourceNode> policies = Stream.of("-queue-policy", "-address-policy")
+                    .flatMap(kind -> connection.all("federation/" + side + kind).stream()).toList();
+            if (!policies.isEmpty()) {
+                ImportedBridge link = amqpLink(connection, side.equals("local") ? FEDERATIONS : BRIDGES);
+                policies.forEach(policy -> policy(policy, link));
+                link.addTo(config);
+            }
+        }
+        connection.each("sender", sender -> {
+            ImportedBridge link = amqpLink(connection, BRIDGES);
+            link.queues.included.addAll(patterns(sender));
+            forwardAlways(link);
+            link.addTo(config);
+        });
+        connection.each("receiver", receiver -> {
+            ImportedBridge link = amqpLink(connection, FEDERATIONS);
+            link.queues.included.addAll(patterns(receiver));
+            receiver.approximated("messages are pulled only while the local queue has consumers");
+            link.addTo(config);
+        });
+        if (Stream.of("federation", "sender", "receiver").noneMatch(connection::has)) {
+            throw connection.unsupported("only senders, receivers and federation are supported; a SluiceMQ cluster"
+                    + " replaces a mirror");
+        }
+    }
+
+    private static ImportedBridge amqpLink(SourceNode connection, String list) {
+        ImportedBridge link = new ImportedBridge(connection, list, connection.get("name").text());
+        SourceNode uris = connection.get("uri");
+        List<SourceUri> parsed =
+                Stream.of(uris.text().split("[#,](?=tcp:)")).map(text -> SourceUri.parse(uris, text)).toList();
+        parsed.forEach(uri -> link.urls.add(uri.linkUrl(uris.flag("sslEnabled", false), 5672)));
+        link.login(connection, "user");
+        return link;
+    }
+}
