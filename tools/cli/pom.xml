@@ -12,6 +12,10 @@
   <artifactId>sluicemq-cli</artifactId>
   <dependencies>
     <dependency>
+      <groupId>com.rabbitmq</groupId>
+      <artifactId>amqp-client</artifactId>
+    </dependency>
+    <dependency>
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-api</artifactId>
     </dependency>

@@ -1,12 +1,11 @@
 package io.sluicemq.api.consumer;
 
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The part of a {@link BrokerSession} that receives messages. */
+/** The part of a {@code BrokerSession} that receives messages. */
 @LoopOwned
 public interface ConsumerOperations {
 

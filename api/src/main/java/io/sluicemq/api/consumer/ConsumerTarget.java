@@ -1,9 +1,8 @@
 package io.sluicemq.api.consumer;
 
-import io.sluicemq.api.session.BrokerSession;
 import org.jspecify.annotations.Nullable;
 
-/** Receives a consumer's deliveries on the client's event loop, after {@link BrokerSession#subscribe} has completed. */
+/** Receives a consumer's deliveries on the client's event loop, after {@code BrokerSession.subscribe} has completed. */
 public interface ConsumerTarget {
 
     /**

@@ -2,7 +2,6 @@ package io.sluicemq.api.consumer;
 
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.Loop;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -94,7 +93,7 @@ public interface Delivery {
     /** Returns whether the delivery is pre-settled, in which case {@link #settle} must not be called. */
     boolean settled();
 
-    /** Returns the number of ready messages left after {@link BrokerSession#get}; 0 for a delivery to a consumer. */
+    /** Returns the number of ready messages left after {@code BrokerSession.get}; 0 for a delivery to a consumer. */
     long remaining();
 
     /** Returns the bytes counted against the consumer's window. */
@@ -106,7 +105,7 @@ public interface Delivery {
     }
 
     /**
-     * Returns a constraint that allows only this message, with which {@link BrokerSession#get} takes a browsed message
+     * Returns a constraint that allows only this message, with which {@code BrokerSession.get} takes a browsed message
      * from its queue. The constraint does not retain the message. Returns null if there is no queue.
      */
     default @Nullable DeliveryConstraint sameMessage() {

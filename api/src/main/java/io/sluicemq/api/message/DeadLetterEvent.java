@@ -1,6 +1,5 @@
 package io.sluicemq.api.message;
 
-import io.sluicemq.api.consumer.Delivery;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -1,6 +1,5 @@
 package io.sluicemq.api.message;
 
-import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.PackedStringList;
 import io.sluicemq.base.RefCount;
 import java.lang.ref.WeakReference;
@@ -68,7 +67,7 @@ public sealed class Message {
      * @param extraKeys additional routing keys, in a random-access list
      * @param priority from 0 to 255
      * @param ttlMillis the time-to-live in a queue, or {@link #NO_TTL}
-     * @param publisher the publishing {@link BrokerSession}, for no-local consumers
+     * @param publisher the publishing {@code BrokerSession}, for no-local consumers
      */
     public Message(
             MessageFormat format,

@@ -4,13 +4,11 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.session.BrokerSession;
-import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.LoopOwned;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/** The part of a {@link BrokerSession} that publishes messages and applies producer flow control. */
+/** The part of a {@code BrokerSession} that publishes messages and applies producer flow control. */
 @LoopOwned
 public interface ProducerOperations {
 
@@ -84,7 +82,7 @@ public interface ProducerOperations {
 
     /**
      * Announces a publish before its content is read. If an alarm blocks the producers of that destination, the broker
-     * calls {@link SessionListener#onResourceAlarm} before this method returns.
+     * calls {@code SessionListener.onResourceAlarm} before this method returns.
      */
     void checkResourceAlarm(String exchange, String routingKey);
 

@@ -2,7 +2,6 @@ package io.sluicemq.api.topology;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import java.util.List;
@@ -12,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Topics, subscriptions, and temporary and auto-created destinations, for protocols without exchanges and bindings.
- * Each operation runs with the permissions of its {@link BrokerSession}, on that session's event loop.
+ * Each operation runs with the permissions of its {@code BrokerSession}, on that session's event loop.
  */
 @LoopOwned
 public interface AddressOperations {

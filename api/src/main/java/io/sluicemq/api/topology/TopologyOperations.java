@@ -2,7 +2,6 @@ package io.sluicemq.api.topology;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;
 import java.util.HashMap;
 import java.util.List;
@@ -10,7 +9,7 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** The part of a {@link BrokerSession} that declares, inspects and deletes exchanges, queues and bindings. */
+/** The part of a {@code BrokerSession} that declares, inspects and deletes exchanges, queues and bindings. */
 @LoopOwned
 public interface TopologyOperations {
 

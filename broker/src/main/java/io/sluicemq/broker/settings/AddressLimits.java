@@ -31,7 +31,7 @@ public record AddressLimits(
     }
 
     /** Whether a matching topic needs an account. Its subscriptions enforce the ring and the memory limit. */
-    boolean limitsTopics() {
+    public boolean limitsTopics() {
         return limitsExchanges() || policy == AddressFullPolicy.PAGE && pageLimitBytes != NONE;
     }
 

@@ -254,7 +254,7 @@ public final class AddressSettings {
     }
 
     /** Returns the limits of a topic's account. A limit on {@code amq.topic} overrides a leading wildcard. */
-    AddressLimits topicLimitsOf(String topic) {
+    public AddressLimits topicLimitsOf(String topic) {
         List<Entry> matching = matching(topic, RoutingType.MULTICAST);
         AddressLimits limits = merge(matching);
         return !limits.limitsTopics() || limitsTopicExchange && sizeEntry(matching).startsWithWildcard()
@@ -285,7 +285,7 @@ public final class AddressSettings {
     }
 
     /** Returns the most specific pattern that sets a size for the topic, which must be limited. */
-    String limitingPatternOf(String topic) {
+    public String limitingPatternOf(String topic) {
         return sizeEntry(matching(topic, RoutingType.MULTICAST)).pattern().toString();
     }
 

@@ -29,7 +29,7 @@ public record SlowConsumerSettings(
     }
 
     /** Returns ring limits at these thresholds, or at the configured ring limits if those are lower. */
-    AddressLimits ringLimits(AddressLimits configured) {
+    public AddressLimits ringLimits(AddressLimits configured) {
         boolean isRing = configured.policy() == AddressFullPolicy.RING;
         return new AddressLimits(
                 lower(maxBytes, isRing ? configured.maxBytes() : NONE),
@@ -38,7 +38,7 @@ public record SlowConsumerSettings(
                 configured.closesChannel());
     }
 
-    static long lower(long one, long other) {
+    public static long lower(long one, long other) {
         return one == NONE ? other : other == NONE ? one : Math.min(one, other);
     }
 }

@@ -2,7 +2,6 @@ package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.transport.Protocol;
-import io.sluicemq.bridge.BridgeEnvironment;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat;
 import io.sluicemq.protocol.amqp10.terminus.TerminusOptions;
 import io.sluicemq.protocol.common.ProtocolContext;
@@ -28,7 +27,7 @@ public record Amqp10Provider(Supplier<Protocol> bridgeEngine) implements Protoco
         return bridgeEngine.get();
     }
 
-    /** Returns the options for the {@link BridgeEnvironment}. */
+    /** Returns the options of the protocol, which bridges share. */
     public static Amqp10Options options(ProtocolSettings settings) {
         TerminusOptions termini = new TerminusOptions(
                 settings.autoCreateQueues(), settings.selectors(), () -> UUID.randomUUID().toString());
