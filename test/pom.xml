@@ -15,15 +15,10 @@
   <description>Parent of the modules that contain only integration tests and campaigns.</description>
 
   <modules>
-    <module>campaign</module>
-    <module>hostile</module>
+    <module>system</module>
     <module>interop</module>
-    <module>peers</module>
-    <module>crash</module>
     <module>simulation</module>
-    <module>console</module>
     <module>bench</module>
-    <module>embedding</module>
     <module>architecture</module>
     <module>report</module>
   </modules>

@@ -15,14 +15,36 @@
     <test.jit>${test.jit.optimizing}</test.jit>
     <integration.forks>2</integration.forks>
     <activemq5.version>5.19.9</activemq5.version>
+    <broker-j.version>10.1.0</broker-j.version>
     <hornetq.version>2.4.7.Final</hornetq.version>
     <!-- Tests run against this broker instead of an embedded one, if set. -->
     <interop.uri/>
   </properties>
+  <dependencyManagement>
+    <!-- The brokers share one class path, on which the newest versions must win. -->
+    <dependencies>
+      <dependency>
+        <groupId>tools.jackson.core</groupId>
+        <artifactId>jackson-core</artifactId>
+        <version>${jackson.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.micrometer</groupId>
+        <artifactId>micrometer-core</artifactId>
+        <version>${micrometer.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.qpid</groupId>
+        <artifactId>proton-j</artifactId>
+        <version>0.35.0</version>
+      </dependency>
+    </dependencies>
+  </dependencyManagement>
+
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-test-campaign</artifactId>
+      <artifactId>sluicemq-test-system</artifactId>
       <version>${project.version}</version>
       <scope>test</scope>
     </dependency>
@@ -126,13 +148,6 @@
       <scope>test</scope>
     </dependency>
     <dependency>
-      <!-- Provides a client that sends arbitrary frames. -->
-      <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-test-hostile</artifactId>
-      <version>${project.version}</version>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
       <groupId>org.apache.qpid</groupId>
       <artifactId>qpid-client</artifactId>
       <version>${qpid-client.version}</version>
@@ -154,6 +169,53 @@
       <groupId>org.apache.activemq</groupId>
       <artifactId>activemq-client</artifactId>
       <version>${activemq.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.artemis</groupId>
+      <artifactId>artemis-server</artifactId>
+      <version>${artemis.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.artemis</groupId>
+      <artifactId>artemis-amqp-protocol</artifactId>
+      <version>${artemis.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.activemq</groupId>
+      <artifactId>activemq-broker</artifactId>
+      <version>${activemq.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.activemq</groupId>
+      <artifactId>activemq-amqp</artifactId>
+      <version>${activemq.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.qpid</groupId>
+      <artifactId>qpid-broker-core</artifactId>
+      <version>${broker-j.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.qpid</groupId>
+      <artifactId>qpid-broker-plugins-amqp-1-0-protocol</artifactId>
+      <version>${broker-j.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.qpid</groupId>
+      <artifactId>qpid-broker-plugins-memory-store</artifactId>
+      <version>${broker-j.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-junit</artifactId>
       <scope>test</scope>
     </dependency>
   </dependencies>

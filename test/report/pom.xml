@@ -96,19 +96,24 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-bridge</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-bench</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-importer</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-dist</artifactId>
       <version>${project.version}</version>
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-test-campaign</artifactId>
-      <version>${project.version}</version>
-      <type>pom</type>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-test-hostile</artifactId>
+      <artifactId>sluicemq-test-system</artifactId>
       <version>${project.version}</version>
       <type>pom</type>
       <scope>test</scope>
@@ -122,20 +127,6 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-test-peers</artifactId>
-      <version>${project.version}</version>
-      <type>pom</type>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-test-crash</artifactId>
-      <version>${project.version}</version>
-      <type>pom</type>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-test-simulation</artifactId>
       <version>${project.version}</version>
       <type>pom</type>
@@ -143,21 +134,7 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-test-console</artifactId>
-      <version>${project.version}</version>
-      <type>pom</type>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-test-bench</artifactId>
-      <version>${project.version}</version>
-      <type>pom</type>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>io.sluicemq</groupId>
-      <artifactId>sluicemq-test-embedding</artifactId>
       <version>${project.version}</version>
       <type>pom</type>
       <scope>test</scope>

@@ -12,7 +12,7 @@
   <artifactId>sluicemq-junit</artifactId>
   <description>A JUnit 5 and 6 extension that starts an embedded broker.</description>
   <properties>
-    <!-- Compiled and tested with JUnit 5, and tested with JUnit 6 by test/embedding. -->
+    <!-- Compiled and tested with JUnit 5, and tested with JUnit 6 by test/interop. -->
     <junit.version>5.13.4</junit.version>
   </properties>
   <dependencies>

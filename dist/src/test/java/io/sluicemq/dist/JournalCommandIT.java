@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Runs {@code sluicemq journal} from the built archive on the golden journal of format 1. */
 class JournalCommandIT {
 
-    private static final Path GOLDEN = Path.of("../test/crash/src/test/resources/io/sluicemq/crash/folder-1.zip");
+    private static final Path GOLDEN = Path.of("../test/system/src/test/resources/io/sluicemq/crash/folder-1.zip");
     private static final String FIRST_SEGMENT = "0000000000000000.log";
 
     @TempDir
