@@ -5,7 +5,7 @@
 #   kubectl apply -f kubernetes.yaml
 #   kubectl exec sluicemq-0 -- /opt/sluicemq/bin/sluicemq cluster init --data /var/lib/sluicemq   # once all pods run
 #
-# Clients outside the pods need a user; see docs/security.md.
+# Clients outside the pods need a user; see docs/guides/security.md.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: sluicemq}

@@ -1,5 +1,5 @@
 # Prometheus alert rules for SluiceMQ. Add this file to `rule_files` and adjust the thresholds to your workload.
-# The metrics are documented in docs/metrics.md.
+# The metrics are documented in docs/reference/metrics.md.
 groups:
   - name: sluicemq-flow
     rules:

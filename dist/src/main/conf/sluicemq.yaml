@@ -83,8 +83,8 @@ http:
 # Virtual hosts: isolated namespaces of queues and exchanges. Clients use `/` by default.
 #virtual-hosts: [/]
 
-# Users that only this file can change; see [security](security.md). Without users or a users file, `guest`
-# can log in from loopback with the password `guest`.
+# Users that only this file can change; see [security](../guides/security.md). Without users or a users file,
+# `guest` can log in from loopback with the password `guest`.
 users:
   # User name.
   #- name: ann
@@ -98,8 +98,8 @@ users:
     #virtual-hosts: [/]
     # Allow logins only from the broker's machine.
     #loopback-only: false
-    # Allow another SluiceMQ broker to run [bridges and federations](links.md) as this user, and to forward
-    # messages with other users' IDs. The user's permissions still apply.
+    # Allow another SluiceMQ broker to run [bridges and federations](../guides/links.md) as this user, and to
+    # forward messages with other users' IDs. The user's permissions still apply.
     #link: false
     # Admin role. `monitor`: read-only. `operator`: also manages queues and connections. `administrator`: also
     # manages users and permissions. If unset, the user has no admin access.
@@ -397,7 +397,7 @@ virtual-host-limits:
     # Maximum message size in the virtual host. `limits.max-message-size` also applies.
     #max-message-size: 1MiB
 
-# Links that send messages to another broker; see [links](links.md).
+# Links that send messages to another broker; see [links](../guides/links.md).
 bridges:
   # Name of the entry, unique across `bridges` and `federations`.
   #- name: site-b
@@ -450,7 +450,7 @@ bridges:
       # Minimum TLS version.
       #min-version: "1.2"
 
-# Links that pull messages from another broker; see [links](links.md).
+# Links that pull messages from another broker; see [links](../guides/links.md).
 federations:
   # Name of the entry, unique across `bridges` and `federations`.
   #- name: site-b

@@ -6,8 +6,8 @@ import org.slf4j.Marker;
 import org.slf4j.MarkerFactory;
 
 /**
- * The catalogue of log events at INFO level and above, from which {@code docs/log-events.md} is generated. All such
- * lines go through {@link #log}, so each has its documented ID and level.
+ * The catalogue of log events at INFO level and above, from which {@code docs/reference/log-events.md} is generated.
+ * All such lines go through {@link #log}, so each has its documented ID and level.
  *
  * <p>Operators search and alert by ID. An ID never changes its meaning and is never reused, although the message text
  * may change. The first digit is the {@link Area}, the second groups related events, and constants are sorted by ID.
@@ -54,7 +54,7 @@ public enum LogEvent {
             "Renew the certificate and run `sluicemq reload`."),
     COUNTERS(1301, Level.INFO,
             "Current statistics and activity since the previous line. Logged every five minutes if changed.",
-            "See [counters](operating.md#counters)."),
+            "See [counters](../guides/operating.md#counters)."),
     COUNTERS_TIMEOUT(1302, Level.WARN, "Collecting statistics from an event loop timed out.",
             "Check for CPU saturation. `jcmd PID Thread.print` shows what the event loops are running."),
 
@@ -102,7 +102,7 @@ public enum LogEvent {
             "The oldest suspended links were discarded because a broker or user limit on suspended links or"
                     + " deliveries was reached. At most ten lines per 10 s.",
             "Look for clients that use expiry-policy `never` or long timeouts and do not reconnect, or raise the"
-                    + " user's [limit](security.md#limits)."),
+                    + " user's [limit](../guides/security.md#limits)."),
     UNSETTLED_STATE_DISCARDED(2202, Level.INFO,
             "A connection detached too many links with unsettled deliveries, so the oldest state was discarded.",
             "If the client resumes links, make it settle deliveries before it detaches."),
@@ -124,12 +124,12 @@ public enum LogEvent {
     ADDRESS_FULL(3101, Level.INFO,
             "A producer is blocked by a full address or virtual host, or by a slow consumer. At most one line per"
                     + " 30 s per address.",
-            "Run [`sluicemq why`](operating.md) to see blocked producers and the consumers they depend on."),
+            "Run [`sluicemq why`](../guides/operating.md) to see blocked producers and the consumers they depend on."),
     ADDRESS_UNBLOCKED(3102, Level.INFO, "The address reported by `SMQ3101` no longer blocks producers.", "None."),
     PRODUCER_READS_PAUSED(3103, Level.WARN,
             "Reads were paused on a connection that kept publishing to a full address. At most one line per 10 s.",
             "Make the client honour connection.blocked and channel.flow, or use confirms. See"
-                    + " [flow control](flow-control.md)."),
+                    + " [flow control](../guides/flow-control.md)."),
     PRODUCER_CLOSED(3104, Level.WARN,
             "A channel that kept publishing to a full address was closed (`uncooperative-producers: close-channel`)."
                     + " At most one line per 10 s.",
@@ -142,8 +142,8 @@ public enum LogEvent {
     // ---- 4: queues and consumers
 
     CONSUMER_SLOW(4001, Level.WARN,
-            "A [slow consumer](slow-consumers.md) or offline subscription crossed a threshold. Shows the action"
-                    + " taken. At most 50 lines per 10 s per event loop.",
+            "A [slow consumer](../guides/slow-consumers.md) or offline subscription crossed a threshold. Shows the"
+                    + " action taken. At most 50 lines per 10 s per event loop.",
             "If this recurs, add consumers or adjust the thresholds."),
     CONSUMER_RECOVERED(4002, Level.INFO, "The slow consumer reported by `SMQ4001` caught up or closed.", "None."),
     OLDEST_MESSAGES_DROPPED(4003, Level.WARN,
@@ -167,7 +167,7 @@ public enum LogEvent {
             "Remove the cause, such as a queue quota, then declare the queue."),
     DEAD_LETTERS_HELD(4110, Level.WARN,
             "A queue holds dead letters because their target is missing or full. At most one line per 10 s per event loop.",
-            "Declare, bind or drain the target. See [dead letters](dead-letters.md)."),
+            "Declare, bind or drain the target. See [dead letters](../guides/dead-letters.md)."),
 
     // ---- 5: store
 
@@ -189,7 +189,7 @@ public enum LogEvent {
             "Disk alarm: producers are blocked because the disk is full, free space is below"
                     + " `storage.disk-free-limit`, or the journal reached `storage.max-size`. At most one line per 10 s.",
             "Free disk space (checked twice per second), drain long queues or raise `storage.max-size`. See"
-                    + " [flow control](flow-control.md)."),
+                    + " [flow control](../guides/flow-control.md)."),
     JOURNAL_WRITABLE(5102, Level.INFO, "The disk alarm (`SMQ5101`) cleared and producers resumed.", "None."),
     JOURNAL_FAILED(5103, Level.ERROR,
             "A journal write or sync failed, and further writes are rejected. Confirmed messages are on disk.",
@@ -295,7 +295,7 @@ public enum LogEvent {
     HTTP_NOT_STOPPED(6003, Level.WARN, "The HTTP server did not shut down cleanly.", "None."),
     ADMIN_SOCKET_MISSING(6101, Level.WARN,
             "The admin socket could not be created, so commands such as `sluicemq why` work only over HTTP.",
-            "Usually the socket path is too long: use a shorter `data` path. See [operating](operating.md)."),
+            "Usually the socket path is too long: use a shorter `data` path. See [operating](../guides/operating.md)."),
     ADMIN_SOCKET_FAILED(6102, Level.WARN, "The admin socket stopped listening. Messaging is unaffected.",
             "Check the logged cause and schedule a restart."),
     ADMIN_SOCKET_NOT_CLOSED(6103, Level.WARN, "Closing the admin socket failed.", "None."),
@@ -307,14 +307,14 @@ public enum LogEvent {
 
     LOGIN_REFUSED(7001, Level.WARN,
             "Authentication failed. The logged reason is not sent to the client. At most one line per second.",
-            "Repeated failures indicate an outdated password or a [brute-force attack](security.md)."),
+            "Repeated failures indicate an outdated password or a [brute-force attack](../guides/security.md)."),
     ACCESS_REFUSED(7002, Level.WARN,
             "An operation was denied for lack of permission. At most 20 lines per 10 s per event loop.",
-            "Grant the [permission](security.md#grant-permissions) or fix the application."),
+            "Grant the [permission](../guides/security.md#grant-permissions) or fix the application."),
     USER_LIMIT_REACHED(7003, Level.WARN,
             "A request exceeded a user or virtual host limit on connections, channels, queues or message size. At"
                     + " most 20 lines per 10 s per event loop.",
-            "Look for a client that leaks resources, or raise the [limit](security.md#limits)."),
+            "Look for a client that leaks resources, or raise the [limit](../guides/security.md#limits)."),
     CERTIFICATE_REFUSED(7004, Level.WARN,
             "A TLS client certificate was rejected. At most one line per 10 s per listener.",
             "Renew the client's certificate, or add its issuer to `client-ca`."),

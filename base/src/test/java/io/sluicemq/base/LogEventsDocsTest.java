@@ -19,7 +19,7 @@ class LogEventsDocsTest {
 
     @Test
     void shouldHaveUpToDateEventReference() throws IOException {
-        String document = Files.readString(docs().resolve("log-events.md"));
+        String document = Files.readString(docs().resolve("reference/log-events.md"));
         String reference = reference();
         String written = document.substring(document.indexOf(BEGIN) + BEGIN.length(), document.indexOf(END));
 
@@ -27,14 +27,15 @@ class LogEventsDocsTest {
             Files.writeString(Path.of("target/log-events-reference.md"), reference);
         }
         assertThat(written)
-                .as("docs/log-events.md is out of date; copy the tables from base/target/log-events-reference.md")
+                .as("docs/reference/log-events.md is out of date;"
+                        + " copy the tables from base/target/log-events-reference.md")
                 .isEqualTo(reference);
     }
 
     @Test
     void shouldMentionOnlyExistingEventIds() throws IOException {
         List<String> ids = Arrays.stream(LogEvent.values()).map(LogEvent::id).toList();
-        try (Stream<Path> documents = Files.list(docs())) {
+        try (Stream<Path> documents = Files.walk(docs())) {
             for (Path document : documents.filter(file -> file.toString().endsWith(".md")).toList()) {
                 List<String> named = Pattern.compile("SMQ\\d{4}")
                         .matcher(Files.readString(document))

@@ -14,7 +14,8 @@ import picocli.CommandLine.Parameters;
         description = "Validate and explain the configuration.",
         synopsisSubcommandLabel = "COMMAND",
         footer = {"",
-            "'sluicemq config COMMAND --help' lists the options of a command; docs/configuration.md has all keys."})
+            "'sluicemq config COMMAND --help' lists the options of a command;"
+                    + " docs/reference/configuration.md has all keys."})
 final class ConfigCommand extends CommandGroup {
 
     private PrintWriter out() {

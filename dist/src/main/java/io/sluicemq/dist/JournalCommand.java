@@ -24,7 +24,8 @@ import picocli.CommandLine.TypeConversionException;
             "  sluicemq journal verify data",
             "  sluicemq journal dump data --from 0x4000000",
             "",
-            "'sluicemq journal COMMAND --help' lists the options of a command; docs/storage.md explains the files."
+            "'sluicemq journal COMMAND --help' lists the options of a command;"
+                    + " docs/reference/storage.md explains the files."
         })
 final class JournalCommand extends CommandGroup {
 

@@ -17,7 +17,7 @@ import picocli.CommandLine.Spec;
             "",
             "Prints one line when ready and logs to standard error.",
             "Options override environment variables (SLUICEMQ__LIMITS__HEARTBEAT=30s sets limits.heartbeat),",
-            "which override the configuration file. For all keys see docs/configuration.md or",
+            "which override the configuration file. For all keys see docs/reference/configuration.md or",
             "'sluicemq config explain KEY'.",
             "",
             "  sluicemq serve                             127.0.0.1:5672, data in ./data",

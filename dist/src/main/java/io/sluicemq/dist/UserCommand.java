@@ -60,7 +60,8 @@ import picocli.CommandLine.Spec.Target;
             "  sluicemq user add app --password-file secret.txt",
             "  sluicemq user grant app --write 'orders.#' --read 'orders.#'",
             "",
-            "'sluicemq user COMMAND --help' lists the options of a command; docs/security.md explains permissions."
+            "'sluicemq user COMMAND --help' lists the options of a command;"
+                    + " docs/guides/security.md explains permissions."
         })
 final class UserCommand extends CommandGroup {
 

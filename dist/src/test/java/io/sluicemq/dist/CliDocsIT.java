@@ -25,8 +25,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs every command in docs/cli.md, in order. A real shell parses each line and records the arguments, and the command
- * then runs in this JVM, because one process per command as in {@link DocExamplesIT} would be too slow.
+ * Runs every command in docs/reference/cli.md, in order. A real shell parses each line and records the arguments, and
+ * the command then runs in this JVM, because one process per command as in {@link DocExamplesIT} would be too slow.
  */
 class CliDocsIT {
 
@@ -108,7 +108,7 @@ class CliDocsIT {
 
     /** The lines of the page's shell blocks that call the program. */
     private static List<String> lines() {
-        return DocPage.read("docs/cli.md").blocks("sh").stream()
+        return DocPage.read("docs/reference/cli.md").blocks("sh").stream()
                 .flatMap(block -> block.text().lines())
                 .filter(line -> line.contains("sluicemq"))
                 .toList();

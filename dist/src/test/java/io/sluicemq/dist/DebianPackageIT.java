@@ -32,7 +32,7 @@ class DebianPackageIT {
                 .isEqualTo(Path.of("/usr/share/sluicemq/bin/sluicemq"));
         assertThat(root.resolve("lib/systemd/system/sluicemq.service")).content()
                 .contains("ExecStart=/usr/share/sluicemq/bin/sluicemq serve --config /etc/sluicemq/sluicemq.yaml");
-        assertThat(root.resolve("usr/share/doc/sluicemq/docs/operating.md")).isRegularFile();
+        assertThat(root.resolve("usr/share/doc/sluicemq/docs/guides/operating.md")).isRegularFile();
         assertThat(ScriptRunner.run(root, Map.of(), script, "config", "check", "--config", conf).exitCode()).isZero();
         Process process = ScriptRunner.builder(
                 root, Map.of(), script, "serve", "--config", conf, "--port", "0", "--set", "http.port=0", "--data",

@@ -26,7 +26,7 @@ class DocExamplesIT {
     private static final int PARALLELISM = 2;
 
     /** Covered by {@link CliDocsIT}. */
-    private static final String COMMAND_LINE = "docs/cli.md";
+    private static final String COMMAND_LINE = "docs/reference/cli.md";
 
     /** A page that contains {@code marker} needs a tool, without which the shell command {@code probe} fails. */
     private record Prerequisite(String marker, String name, String probe) {}

@@ -28,6 +28,9 @@ record DocPage(String name, List<Block> blocks, List<String> prose) {
     private static final List<String> OUTSIDE = List.of(
             "README.md", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md", "THIRD-PARTY-NOTICES.md");
 
+    private static final List<String> DIRECTORIES = List.of(
+            "docs", "docs/guides", "docs/reference", "docs/protocols", "docs/migration", "docs/internals");
+
     /** A marker comment that applies to the next block. */
     enum Mark {
         /** The block is run, saved or validated according to its language. */
@@ -63,8 +66,7 @@ record DocPage(String name, List<Block> blocks, List<String> prose) {
     record Block(int line, String language, Mark mark, String detail, String text) {}
 
     static List<DocPage> all() {
-        return Stream.concat(OUTSIDE.stream().map(DocPage::read), Stream.concat(in("docs"), in("docs/internals")))
-                .toList();
+        return Stream.concat(OUTSIDE.stream().map(DocPage::read), DIRECTORIES.stream().flatMap(DocPage::in)).toList();
     }
 
     static Stream<DocPage> in(String dir) {

@@ -42,7 +42,7 @@ public final class SluiceMQ implements AutoCloseable {
         this.runtime = runtime;
     }
 
-    /** Returns a builder with the defaults of {@code docs/configuration.md} and no data directory. */
+    /** Returns a builder with the defaults of {@code docs/reference/configuration.md} and no data directory. */
     public static SluiceMQBuilder builder() {
         return new SluiceMQBuilder();
     }

@@ -26,7 +26,7 @@ import java.util.Set;
 
 /**
  * Configures and starts a broker. Builder values override the {@link #config file}; defaults are listed in
- * {@code docs/configuration.md}. Validation happens in {@link #start}. Reusable, but not thread-safe.
+ * {@code docs/reference/configuration.md}. Validation happens in {@link #start}. Reusable, but not thread-safe.
  */
 public final class SluiceMQBuilder {
 

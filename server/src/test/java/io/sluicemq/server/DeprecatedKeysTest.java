@@ -120,7 +120,7 @@ class DeprecatedKeysTest {
 
     @Test
     void shouldDocumentEveryAlias() throws IOException {
-        String page = Files.readString(Path.of("../docs/configuration.md"));
+        String page = Files.readString(Path.of("../docs/reference/configuration.md"));
         DeprecatedNames.REPLACEMENTS.forEach(
                 (old, current) -> assertThat(page).contains("| `" + old + "` | `" + current + "` |"));
     }

@@ -4,7 +4,8 @@ import java.util.Locale;
 
 /**
  * Why a message left a queue. Except for {@link #CORRUPT}, each reason is an acknowledgement, a request or a policy that
- * the user chose. A dead-lettered message is counted under its cause. {@code docs/message-removal.md} lists them all.
+ * the user chose. A dead-lettered message is counted under its cause. {@code docs/reference/message-removal.md} lists
+ * them all.
  */
 public enum RemovalReason {
     /** A consumer, a linked broker or an operator's get or move acknowledged the message. */

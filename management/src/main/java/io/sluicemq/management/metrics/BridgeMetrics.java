@@ -16,7 +16,7 @@ final class BridgeMetrics {
     static final List<MetricDefinition> ALL = List.of(
             gauge("sluicemq_link_connections", "Open connections of a bridge or federation; 0 while it is down.",
                     sum(entry -> entry.state() == BridgeState.FLOWING ? 1 : 0)).by("vhost", "link"),
-            gauge("sluicemq_link_destinations", "Linked queues and topics, by [state](links.md#link-states).",
+            gauge("sluicemq_link_destinations", "Linked queues and topics, by [state](../guides/links.md#link-states).",
                     BridgeMetrics::states).by("vhost", "link", "state"),
             counter("sluicemq_link_sent_total", "Messages sent to the other broker.", sum(BridgeStatus::sent))
                     .by("vhost", "link"),

@@ -19,7 +19,7 @@ class MetricsDocsTest {
 
     @Test
     void shouldHaveUpToDateMetricsReference() throws IOException {
-        String document = Files.readString(MetricsReference.file("docs/metrics.md"));
+        String document = Files.readString(MetricsReference.file("docs/reference/metrics.md"));
         String table = MetricsReference.table();
         String written = document.substring(document.indexOf(BEGIN) + BEGIN.length(), document.indexOf(END));
 
@@ -27,13 +27,14 @@ class MetricsDocsTest {
             Files.writeString(Path.of("target/metrics-reference.md"), table);
         }
         assertThat(written)
-                .as("docs/metrics.md is out of date; copy the table from management/target/metrics-reference.md")
+                .as("docs/reference/metrics.md is out of date;"
+                        + " copy the table from management/target/metrics-reference.md")
                 .isEqualTo(table);
     }
 
     @Test
     void shouldMentionOnlyExistingJvmMetrics() throws IOException {
-        String document = Files.readString(MetricsReference.file("docs/metrics.md"));
+        String document = Files.readString(MetricsReference.file("docs/reference/metrics.md"));
         List<String> named = Pattern.compile("`((?:jvm|process|system)_[a-z_]+)`")
                 .matcher(document)
                 .results()

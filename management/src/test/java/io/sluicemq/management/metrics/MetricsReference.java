@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/** Generates the reference table in {@code docs/metrics.md}. */
+/** Generates the reference table in {@code docs/reference/metrics.md}. */
 final class MetricsReference {
 
     private MetricsReference() {}

@@ -172,10 +172,14 @@ final class BridgeConfigKeys {
             TLS_CA, TLS_CERTIFICATE, TLS_KEY, ListenerConfigKeys.TLS_MIN_VERSION);
 
     static final ConfigSectionList BRIDGES = list(
-            "bridges", "Links that send messages to another broker; see [links](links.md).", FORWARD, DISPATCH_TYPE);
+            "bridges",
+            "Links that send messages to another broker; see [links](../guides/links.md).",
+            FORWARD, DISPATCH_TYPE);
 
     static final ConfigSectionList FEDERATIONS = list(
-            "federations", "Links that pull messages from another broker; see [links](links.md).", CONSUMER_WINDOW);
+            "federations",
+            "Links that pull messages from another broker; see [links](../guides/links.md).",
+            CONSUMER_WINDOW);
 
     private BridgeConfigKeys() {}
 

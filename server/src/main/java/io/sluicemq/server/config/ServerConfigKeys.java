@@ -10,7 +10,7 @@ import java.util.List;
 
 /**
  * Declares the configuration's structure. The YAML reader, the builder, the command line, the JSON Schema and the
- * reference in {@code docs/configuration.md} are all derived from these declarations.
+ * reference in {@code docs/reference/configuration.md} are all derived from these declarations.
  */
 public final class ServerConfigKeys {
 

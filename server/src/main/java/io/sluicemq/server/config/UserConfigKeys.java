@@ -55,8 +55,8 @@ public final class UserConfigKeys {
     public static final Option<Boolean> USER_LINK = Option.of(
             "link",
             OptionType.BOOLEAN,
-            "Allow another SluiceMQ broker to run [bridges and federations](links.md) as this user, and to forward"
-                    + " messages with other users' IDs. The user's permissions still apply.")
+            "Allow another SluiceMQ broker to run [bridges and federations](../guides/links.md) as this user, and to"
+                    + " forward messages with other users' IDs. The user's permissions still apply.")
             .defaultsTo(false);
 
     public static final Option<AdminRole> USER_ROLE = Option.of(
@@ -144,7 +144,7 @@ public final class UserConfigKeys {
 
     public static final ConfigSectionList USERS = new ConfigSectionList(
             "users",
-            "Users that only this file can change; see [security](security.md). Without users or a"
+            "Users that only this file can change; see [security](../guides/security.md). Without users or a"
                     + " users file, `guest` can log in from loopback with the password `guest`.",
             USER_NAME,
             new ConfigSection("USER", "One user.", USER_NAME, USER_PASSWORD, USER_PASSWORD_HASH, USER_HASHING_ALGORITHM,

@@ -27,7 +27,7 @@ class ConfigurationDocsTest {
 
     @Test
     void shouldHaveCurrentOptionReference() throws IOException {
-        String document = Files.readString(RepositoryFiles.file("docs/configuration.md"));
+        String document = Files.readString(RepositoryFiles.file("docs/reference/configuration.md"));
         String reference = ConfigReferenceWriter.of(ServerConfigKeys.ROOT);
         String written = document.substring(document.indexOf(BEGIN) + BEGIN.length(), document.indexOf(END));
 
@@ -35,13 +35,14 @@ class ConfigurationDocsTest {
             Files.writeString(Path.of("target/configuration-reference.md"), reference);
         }
         assertThat(written)
-                .as("docs/configuration.md is out of date; copy from server/target/configuration-reference.md")
+                .as("docs/reference/configuration.md is out of date;"
+                        + " copy from server/target/configuration-reference.md")
                 .isEqualTo(reference);
     }
 
     @Test
     void shouldReadTheExamplesInTheDocumentation() throws Exception {
-        String document = Files.readString(RepositoryFiles.file("docs/configuration.md"));
+        String document = Files.readString(RepositoryFiles.file("docs/reference/configuration.md"));
         List<String> examples = Pattern.compile("```yaml\n(.*?)```", Pattern.DOTALL)
                 .matcher(document)
                 .results()

@@ -97,7 +97,7 @@ class ArchitectureTest {
                 .check(ProductionCode.CLASSES);
     }
 
-    /** Operators search and alert by the IDs in docs/log-events.md. */
+    /** Operators search and alert by the IDs in docs/reference/log-events.md. */
     @Test
     void shouldGiveEveryLogLineAnId() {
         ArchitectureRules.loggingOnlyThrough(LOG_EVENT).check(ProductionCode.CLASSES);

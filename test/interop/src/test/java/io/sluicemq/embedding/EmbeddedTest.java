@@ -14,7 +14,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The examples of docs/embedding.md. */
+/** The examples of docs/guides/embedding.md. */
 class EmbeddedTest {
 
     @TempDir

@@ -17,7 +17,7 @@ class EmbeddingDocsTest {
 
     @Test
     void shouldShowCodeThatRuns() throws IOException {
-        String document = Files.readString(Path.of("../../docs/embedding.md"));
+        String document = Files.readString(Path.of("../../docs/guides/embedding.md"));
         List<String> examples = Pattern.compile("```java\n(.*?)```", Pattern.DOTALL)
                 .matcher(document)
                 .results()

@@ -1,6 +1,6 @@
 /**
  * Detects slow consumers and backlogged offline subscriptions. {@code SlowConsumerDetector} runs the periodic check and
  * applies the policy: it disconnects the consumer, deletes the subscription, blocks producers or only reports. See
- * docs/slow-consumers.md.
+ * docs/guides/slow-consumers.md.
  */
 package io.sluicemq.broker.queue.slowconsumer;

@@ -20,7 +20,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Maps one connection's Core addresses and queue names to the broker's queues and topics; see docs/core.md. */
+/**
+ * Maps one connection's Core addresses and queue names to the broker's queues and topics; see docs/protocols/core.md.
+ */
 @LoopOwned
 final class CoreNames {
     /** Keeps client-chosen names, which need only the read permission on a topic, apart from ordinary queues. */

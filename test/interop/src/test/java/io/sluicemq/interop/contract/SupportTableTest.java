@@ -14,13 +14,15 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.platform.commons.support.ReflectionSupport;
 
-/** Generates {@code target/protocol-support.md} from the suite's declarations and compares the documentation with it. */
+/**
+ * Generates {@code target/protocol-support.md} from the suite's declarations and compares the documentation with it.
+ */
 class SupportTableTest {
 
     private static final String INTRODUCTION = """
             # Protocol support
 
-            This table is generated from the [contract suite](../CONTRIBUTING.md#the-contract-suite), which runs the same tests
+            This table is generated from the [contract suite](../../CONTRIBUTING.md#the-contract-suite), which runs the same tests
             with each real client. Every build tests each "Yes". For connection settings, see [clients](clients.md).
 
             """;
@@ -40,7 +42,7 @@ class SupportTableTest {
     void shouldMatchTheDocumentation() throws IOException {
         Path generated = Files.writeString(Path.of("target", "protocol-support.md"), page());
 
-        assertThat(Path.of("..", "..", "docs", "protocol-support.md"))
+        assertThat(Path.of("..", "..", "docs", "protocols", "protocol-support.md"))
                 .as("copy %s to docs", generated.toAbsolutePath())
                 .hasSameTextualContentAs(generated);
     }

@@ -24,7 +24,10 @@ import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/** Converts between AMQP 0-10 messages and the protocol-neutral form, as docs/conversion.md describes. Never fails. */
+/**
+ * Converts between AMQP 0-10 messages and the protocol-neutral form, as docs/protocols/conversion.md describes. Never
+ * fails.
+ */
 final class Amqp010Converter {
 
     private static final String GROUP_SEQUENCE = "JMSXGroupSeq";

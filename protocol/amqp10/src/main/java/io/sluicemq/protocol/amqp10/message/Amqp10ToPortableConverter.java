@@ -15,7 +15,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Converts an AMQP 1.0 message to the protocol-neutral form. See docs/conversion.md for the mapping. */
+/** Converts an AMQP 1.0 message to the protocol-neutral form. See docs/protocols/conversion.md for the mapping. */
 final class Amqp10ToPortableConverter {
 
     private static final String TEXT = "text/plain";

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 
-/** Encodes a message from another protocol as AMQP 1.0 sections. See docs/conversion.md for the mapping. */
+/** Encodes a message from another protocol as AMQP 1.0 sections. See docs/protocols/conversion.md for the mapping. */
 final class PortableToAmqp10Converter {
 
     /** The annotation prefix for list and map headers, which application-properties cannot hold (§3.2.5). */

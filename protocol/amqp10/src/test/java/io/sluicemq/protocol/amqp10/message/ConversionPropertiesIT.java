@@ -27,7 +27,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 
-/** Round-trip conversion of generated messages between AMQP 0-9-1 and 1.0; see docs/conversion.md. */
+/** Round-trip conversion of generated messages between AMQP 0-9-1 and 1.0; see docs/protocols/conversion.md. */
 final class ConversionPropertiesIT {
 
     private static final long NOW = 1_700_000_000_000L;

@@ -24,7 +24,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Converts between Core messages and the protocol-neutral form, as docs/core.md describes. Never fails. */
+/** Converts between Core messages and the protocol-neutral form, as docs/protocols/core.md describes. Never fails. */
 final class CoreConverter {
     static final String JMS_GROUP_SEQUENCE = "JMSXGroupSeq";
 

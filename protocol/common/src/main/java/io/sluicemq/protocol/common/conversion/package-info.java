@@ -1,4 +1,6 @@
-/** Message bodies and addresses that several protocols encode alike. See docs/conversion.md for the mapping. */
+/**
+ * Message bodies and addresses that several protocols encode alike. See docs/protocols/conversion.md for the mapping.
+ */
 @NullMarked
 package io.sluicemq.protocol.common.conversion;
 

@@ -29,7 +29,10 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Converts between OpenWire messages and the protocol-neutral form, as docs/openwire.md describes. Never fails. */
+/**
+ * Converts between OpenWire messages and the protocol-neutral form, as docs/protocols/openwire.md describes. Never
+ * fails.
+ */
 public final class OpenWireConverter {
     /** In the order of their type codes. */
     private static final List<JmsMessageType> TYPES = List.of(
