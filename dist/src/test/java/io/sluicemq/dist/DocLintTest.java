@@ -289,6 +289,17 @@ class DocLintTest {
     }
 
     @Test
+    void shouldListEveryDecisionInTheIndex() {
+        String index = "docs/decisions/README.md";
+        List<String> links = DocPage.in("docs/decisions")
+                .filter(page -> !page.name().equals(index))
+                .map(page -> "(" + Path.of(page.name()).getFileName() + ")")
+                .toList();
+
+        assertThat(DocPage.ROOT.resolve(index)).content().contains(links);
+    }
+
+    @Test
     void shouldDelegateJavaBlocksToExistingTests() {
         COMPILED.forEach((page, test) -> assertThat(DocPage.ROOT.resolve(test)).content().contains(page));
     }
