@@ -228,6 +228,7 @@ class DocLintTest {
                     String name = code.group(1);
                     check(!name.matches("(conf|extras|docs)/[\\w./-]+")
                             || Files.exists(DocPage.ROOT.resolve(name))
+                            || Files.exists(DocPage.ROOT.resolve("dist").resolve(name))
                             || Files.exists(DocPage.ROOT.resolve("dist/src/main").resolve(name)),
                             page, i + 1, "not found: " + name);
                 }
