@@ -29,11 +29,7 @@ public final class AuditLogger {
 
     /** Logs a denied request. {@code nowNanos} must always come from the same clock. */
     public void logDenied(String details, long nowNanos) {
-        long occurrences = limiter.tryAcquire(nowNanos);
-        if (occurrences > 0) {
-            event.log(LOG, "Refused {}: {}{}", kind, LogSanitizer.sanitize(details, MAX_CHARACTERS),
-                    occurrences == 1 ? "" : " (" + (occurrences - 1) + " similar lines suppressed)");
-        }
+        event.log(LOG, limiter, nowNanos, "Refused {}: {}", kind, LogSanitizer.sanitize(details, MAX_CHARACTERS));
     }
 
     /** Logs a change and the actor who made it, without a rate limit. */

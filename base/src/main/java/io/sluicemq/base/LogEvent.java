@@ -498,4 +498,18 @@ public enum LogEvent {
             case ERROR -> logger.error(marker, format, sanitized);
         }
     }
+
+    /**
+     * Logs like {@link #log(Logger, String, Object...)}, unless the limiter suppresses the line. The next line that is
+     * logged ends with the number of suppressed lines.
+     *
+     * @param nowNanos the current time, from the same clock in all calls with this limiter
+     */
+    public void log(Logger logger, LogRateLimiter limiter, long nowNanos, String format,
+            @Nullable Object... arguments) {
+        long occurrences = limiter.tryAcquire(nowNanos);
+        if (occurrences > 0) {
+            log(logger, format + LogRateLimiter.suffix(occurrences - 1), arguments);
+        }
+    }
 }

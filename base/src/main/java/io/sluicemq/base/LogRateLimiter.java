@@ -3,7 +3,10 @@ package io.sluicemq.base;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Limits the rate of a log line that peers can trigger at will, and counts suppressed lines. Thread-safe. */
+/**
+ * Limits the rate of a log line that peers can trigger at will, and counts suppressed lines. Pass it to
+ * {@link LogEvent#log}, unless a suppressed line must also skip other work. Thread-safe.
+ */
 public final class LogRateLimiter {
 
     private final long intervalNanos;
@@ -47,5 +50,10 @@ public final class LogRateLimiter {
             left = linesLeft.get();
         }
         return 0;
+    }
+
+    /** Returns the end of a log line that reports this many suppressed lines; empty for 0. */
+    public static String suffix(long suppressed) {
+        return suppressed == 0 ? "" : " (" + suppressed + " similar lines suppressed)";
     }
 }

@@ -31,12 +31,8 @@ public final class TaskFailureHandler {
     public void record(Throwable failure) {
         last = failure;
         count.increment();
-        long occurrences = limiter.tryAcquire(System.nanoTime());
-        if (occurrences > 0) {
-            LogEvent.TASK_FAILED.log(LOG, "Event loop task failed with an internal error; the loop continues{}",
-                    occurrences == 1 ? "" : " (" + (occurrences - 1) + " similar lines suppressed)",
-                    failure);
-        }
+        LogEvent.TASK_FAILED.log(LOG, limiter, System.nanoTime(),
+                "Event loop task failed with an internal error; the loop continues", failure);
     }
 
     public long count() {

@@ -51,6 +51,18 @@ class LogEventTest {
     }
 
     @Test
+    void shouldReportSuppressedLinesWithTheNextLine() {
+        var limiter = new LogRateLimiter(100);
+        for (long now : new long[] {0, 1, 99, 100}) {
+            LogEvent.TASK_FAILED.log(logger, limiter, now, "failed at {}", now, new IllegalStateException());
+        }
+
+        assertThat(lines.list).extracting(ILoggingEvent::getFormattedMessage)
+                .containsExactly("failed at 0", "failed at 100 (2 similar lines suppressed)");
+        assertThat(lines.list).allSatisfy(line -> assertThat(line.getThrowableProxy()).isNotNull());
+    }
+
+    @Test
     void shouldLogStackTraceOnlyForTrailingThrowable() {
         var e = new IllegalStateException("meant by the test\nin two lines");
         LogEvent.TASK_FAILED.log(logger, "failed: {}{}", e, "", e);

@@ -247,9 +247,8 @@ final class LocalMember implements RaftEvents, ReplicaListener {
             }
             openReplica().install(snapshot);
         } catch (IOException e) {
-            if (catchUpLog.tryAcquire(System.nanoTime()) > 0) {
-                LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, "Copying from node {} failed: {}", source, e.toString());
-            }
+            LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, catchUpLog, System.nanoTime(), "Copying from node {} failed: {}",
+                    source, e.toString());
         }
         if (raft == null && failure == null) {
             run(member);

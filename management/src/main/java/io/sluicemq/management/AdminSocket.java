@@ -222,11 +222,8 @@ public final class AdminSocket implements AutoCloseable {
             peer.begin();
         } catch (IOException e) {
             long now = System.nanoTime();
-            long times = acceptFailures.tryAcquire(now);
-            if (times > 0) {
-                LogEvent.ADMIN_ACCEPT_FAILED.log(LOG, "Failed to accept a connection on admin socket {}: {}{}", file,
-                        e.toString(), suppressed(times));
-            }
+            LogEvent.ADMIN_ACCEPT_FAILED.log(LOG, acceptFailures, now,
+                    "Failed to accept a connection on admin socket {}: {}", file, e.toString());
             // Usually file descriptors are exhausted, so an immediate retry would fail too.
             acceptKey.interestOps(0);
             acceptAgainNanos = now + ACCEPT_BACKOFF_NANOS;
@@ -237,10 +234,6 @@ public final class AdminSocket implements AutoCloseable {
         if (acceptKey.interestOps() == 0 && acceptAgainNanos - System.nanoTime() <= 0) {
             acceptKey.interestOps(SelectionKey.OP_ACCEPT);
         }
-    }
-
-    private static String suppressed(long times) {
-        return times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)";
     }
 
     /** Returns the time until the next peer deadline or the end of the backoff; 0 for no timeout. */
@@ -343,10 +336,8 @@ public final class AdminSocket implements AutoCloseable {
                 fail(e.getMessage());
                 return;
             } catch (RuntimeException e) {
-                long times = commandFailures.tryAcquire(System.nanoTime());
-                if (times > 0) {
-                    LogEvent.COMMAND_FAILED.log(LOG, "Internal error in admin command{}", suppressed(times), e);
-                }
+                LogEvent.COMMAND_FAILED.log(LOG, commandFailures, System.nanoTime(), "Internal error in admin command",
+                        e);
                 fail("the command failed: " + e);
                 return;
             }

@@ -280,12 +280,8 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         } catch (AuthenticationException e) {
             return () -> refused.accept(e);
         } catch (RuntimeException | Error e) {
-            long count = errorLimiter.tryAcquire(System.nanoTime());
-            if (count > 0) {
-                LogEvent.PASSWORD_CHECK_FAILED.log(LOG,
-                        "Password verification failed with an internal error{}",
-                        count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)", e);
-            }
+            LogEvent.PASSWORD_CHECK_FAILED.log(LOG, errorLimiter, System.nanoTime(),
+                    "Password verification failed with an internal error", e);
             return () -> refused
                     .accept(new AuthenticationException(null, "internal error during password verification"));
         }
@@ -404,14 +400,8 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
     private void log(AuthenticationException failure, String mechanism, Peer peer, long nowNanos) {
         failures.increment();
-        long count = refusalLimiter.tryAcquire(nowNanos);
-        if (count > 0) {
-            LogEvent.LOGIN_REFUSED.log(AUDIT, "Login refused for user '{}' from {} using {}: {}{}",
-                    LogSanitizer.sanitize(failure.user() == null ? "" : failure.user()),
-                    peer.address(),
-                    LogSanitizer.sanitize(mechanism),
-                    failure.getMessage(),
-                    count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)");
-        }
+        LogEvent.LOGIN_REFUSED.log(AUDIT, refusalLimiter, nowNanos, "Login refused for user '{}' from {} using {}: {}",
+                LogSanitizer.sanitize(failure.user() == null ? "" : failure.user()), peer.address(),
+                LogSanitizer.sanitize(mechanism), failure.getMessage());
     }
 }

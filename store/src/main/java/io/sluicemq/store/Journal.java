@@ -488,7 +488,7 @@ public final class Journal {
             return false;
         }
         nextFullLineNanos = now + FULL_LOG_INTERVAL_NANOS;
-        String more = suppressedFullLogs == 0 ? "" : " (" + suppressedFullLogs + " similar lines suppressed)";
+        String more = LogRateLimiter.suffix(suppressedFullLogs);
         LogEvent.JOURNAL_FULL.log(LOG, "Journal is full; not accepting messages: {}{}", reason, more);
         suppressedFullLogs = 0;
         fullLogged = true;
@@ -522,12 +522,8 @@ public final class Journal {
         if (cause instanceof DiskRevokedException) {
             return;
         }
-        long times =
-                logLimiters.computeIfAbsent(event, each -> new LogRateLimiter(WARNING_INTERVAL_NANOS, MAX_WARNINGS))
-                        .tryAcquire(workers.nanoTime());
-        if (times > 0) {
-            event.log(LOG, "{} in {}: {}{}", detail, disk.location(), cause.toString(),
-                    times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)");
-        }
+        LogRateLimiter limiter =
+                logLimiters.computeIfAbsent(event, _ -> new LogRateLimiter(WARNING_INTERVAL_NANOS, MAX_WARNINGS));
+        event.log(LOG, limiter, workers.nanoTime(), "{} in {}: {}", detail, disk.location(), cause.toString());
     }
 }

@@ -80,9 +80,7 @@ public final class ClientRelay implements Protocol {
     }
 
     private void logTimeout(String reason) {
-        long count = failureLog.tryAcquire(System.nanoTime());
-        if (count > 0) {
-            LogEvent.CLIENT_FORWARDING_FAILED.log(LOG, "Cannot forward clients ({} closed): {}", count, reason);
-        }
+        LogEvent.CLIENT_FORWARDING_FAILED.log(LOG, failureLog, System.nanoTime(),
+                "Closed a client that cannot be forwarded: {}", reason);
     }
 }

@@ -33,7 +33,7 @@ final class ListenerConnectionRegistry {
     private static final Logger AUDIT = LoggerFactory.getLogger(AuditLogger.LOGGER);
     private static final Logger LOG = LoggerFactory.getLogger(ListenerConnectionRegistry.class);
 
-    private static final String TLS_LINE = "{}: TLS handshake failed: {}{}";
+    private static final String TLS_LINE = "{}: TLS handshake failed: {}";
     private static final int MAX_REASON_CHARS = 200;
 
     private final ListenerOptions options;
@@ -88,30 +88,21 @@ final class ListenerConnectionRegistry {
         authenticated();
         decrementOpen();
         refused.increment();
-        long count = limiter.tryAcquire(System.nanoTime());
-        if (count > 0) {
-            event.log(LOG, "Connection refused on {}: limit of {} {} reached, client {}{}",
-                    local instanceof InetSocketAddress at
-                            ? new HostPort(at.getHostString(), at.getPort())
-                            : options.host(),
-                    limit,
-                    kind,
-                    peer instanceof InetSocketAddress from ? from.getHostString() : "unknown",
-                    count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)");
-        }
+        event.log(LOG, limiter, System.nanoTime(), "Connection refused on {}: limit of {} {} reached, client {}",
+                local instanceof InetSocketAddress at
+                        ? new HostPort(at.getHostString(), at.getPort())
+                        : options.host(),
+                limit, kind, peer instanceof InetSocketAddress from ? from.getHostString() : "unknown");
     }
 
     void tlsFailed(String connection, Throwable cause) {
         String certificate = certificateError(cause);
         // Separate rate limits keep non-TLS clients from suppressing certificate errors.
-        long count = (certificate == null ? tlsLog : certificateLog).tryAcquire(System.nanoTime());
-        if (count > 0) {
-            String more = count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)";
-            if (certificate == null) {
-                LogEvent.TLS_FAILED.log(LOG, TLS_LINE, connection, reason(cause), more);
-            } else {
-                LogEvent.CERTIFICATE_REFUSED.log(AUDIT, TLS_LINE, connection, certificate, more);
-            }
+        if (certificate == null) {
+            LogEvent.TLS_FAILED.log(LOG, tlsLog, System.nanoTime(), TLS_LINE, connection, reason(cause));
+        } else {
+            LogEvent.CERTIFICATE_REFUSED.log(AUDIT, certificateLog, System.nanoTime(), TLS_LINE, connection,
+                    certificate);
         }
     }
 
@@ -143,11 +134,8 @@ final class ListenerConnectionRegistry {
     }
 
     void onOutOfMemory(String connection, OutOfMemoryError cause) {
-        long count = memoryLog.tryAcquire(System.nanoTime());
-        if (count > 0) {
-            LogEvent.CONNECTION_OUT_OF_MEMORY.log(LOG, "{}: Connection closed, out of memory: {}{}", connection,
-                    cause.getMessage(), count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)");
-        }
+        LogEvent.CONNECTION_OUT_OF_MEMORY.log(LOG, memoryLog, System.nanoTime(),
+                "{}: Connection closed, out of memory: {}", connection, cause.getMessage());
     }
 
     void authenticated() {

@@ -209,10 +209,8 @@ public final class TcpListener {
         /** Backs off, because the usual cause is file descriptor exhaustion and an immediate retry would fail. */
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            long count = failures.tryAcquire(System.nanoTime());
-            if (count > 0) {
-                LogEvent.ACCEPT_FAILED.log(LOG, "Failed to accept connections ({} times): {}", count, cause.toString());
-            }
+            LogEvent.ACCEPT_FAILED.log(LOG, failures, System.nanoTime(), "Failed to accept connections: {}",
+                    cause.toString());
             context.channel().config().setAutoRead(false);
             context.executor().schedule(
                     () -> context.channel().config().setAutoRead(true), ACCEPT_BACKOFF_MILLIS,

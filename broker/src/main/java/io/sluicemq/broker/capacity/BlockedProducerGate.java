@@ -278,7 +278,7 @@ public final class BlockedProducerGate {
                     usage.usedMessages(),
                     ticket.requester().connection(),
                     ticket.requester().producer(),
-                    times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)");
+                    LogRateLimiter.suffix(times - 1));
         }
     }
 }

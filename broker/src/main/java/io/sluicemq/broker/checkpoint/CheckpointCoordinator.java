@@ -380,13 +380,9 @@ public final class CheckpointCoordinator {
             compaction.checkpointed();
             scheduleNext();
         } else {
-            long count = failures.tryAcquire(home.nanoTime());
-            if (count > 0) {
-                LogEvent.CHECKPOINT_FAILED.log(LOG,
-                        "Checkpoint write failed; recovery will start from the previous checkpoint. Cause: {}{}",
-                        failure.toString(),
-                        count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)");
-            }
+            LogEvent.CHECKPOINT_FAILED.log(LOG, failures, home.nanoTime(),
+                    "Checkpoint write failed; recovery will start from the previous checkpoint. Cause: {}",
+                    failure.toString());
             nextReclaimNanos = home.nanoTime() + RETRY_DELAY_NANOS;
             scheduleAt(journal.end() + RETRY_BYTES);
         }

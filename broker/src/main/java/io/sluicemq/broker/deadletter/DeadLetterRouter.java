@@ -242,9 +242,8 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
 
     @Override
     public void onHeld(Queue queue, String cause) {
-        if (logLimiter.tryAcquire(context.loop.nanoTime()) > 0) {
-            LogEvent.DEAD_LETTERS_HELD.log(LOG, "Holding dead letters of {}: {}", queue, cause);
-        }
+        LogEvent.DEAD_LETTERS_HELD.log(LOG, logLimiter, context.loop.nanoTime(), "Holding dead letters of {}: {}",
+                queue, cause);
     }
 
     @Override

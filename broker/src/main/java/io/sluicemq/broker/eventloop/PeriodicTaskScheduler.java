@@ -133,13 +133,8 @@ public final class PeriodicTaskScheduler {
             task.work.run();
         } catch (RuntimeException | Error e) {
             counters.failedChecks++;
-            long count = failures.tryAcquire(loop.nanoTime());
-            if (count > 0) {
-                LogEvent.CHECK_FAILED.log(LOG,
-                        "Periodic check of {} failed with an internal error and will be retried{}", task.subject,
-                        count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)",
-                        e);
-            }
+            LogEvent.CHECK_FAILED.log(LOG, failures, loop.nanoTime(),
+                    "Periodic check of {} failed with an internal error and will be retried", task.subject, e);
         }
     }
 }

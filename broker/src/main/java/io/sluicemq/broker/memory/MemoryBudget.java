@@ -217,7 +217,7 @@ public final class MemoryBudget {
                 ALARM_PERCENT,
                 budgetBytes >> 20,
                 holders.isEmpty() ? "" : "; largest holders: " + holders,
-                others == 0 ? "" : " (" + others + " similar lines suppressed)");
+                LogRateLimiter.suffix(others));
         alarmLogged = true;
         if (!blocking) {
             logCleared();

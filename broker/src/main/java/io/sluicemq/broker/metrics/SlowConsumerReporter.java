@@ -51,44 +51,30 @@ public final class SlowConsumerReporter {
                 BrokerEvent.Kind.SLOW_CONSUMER, consumer.virtualHost(), consumer.queue(),
                 subject(consumer) + " is too slow: " + String.join(", ", consumer.exceeded()) + "; "
                         + describe(action));
-        long count = found.tryAcquire(loop.nanoTime());
-        if (count > 0) {
-            LogEvent.CONSUMER_SLOW.log(LOG,
-                    "Slow consumer detected: {} is too slow for {} ms: {}; backlog: {} messages, {} bytes{}{}{}; {}{}",
-                    subject(consumer), consumer.sinceMillis(), String.join(", ", consumer.exceeded()),
-                    consumer.lag().messages(), consumer.lag().bytes(), age(consumer), rate(consumer),
-                    consumer.others() == 0 ? "" : ", other consumers: " + consumer.others(),
-                    describe(action), suppressed(count));
-        }
+        LogEvent.CONSUMER_SLOW.log(LOG, found, loop.nanoTime(),
+                "Slow consumer detected: {} is too slow for {} ms: {}; backlog: {} messages, {} bytes{}{}{}; {}",
+                subject(consumer), consumer.sinceMillis(), String.join(", ", consumer.exceeded()),
+                consumer.lag().messages(), consumer.lag().bytes(), age(consumer), rate(consumer),
+                consumer.others() == 0 ? "" : ", other consumers: " + consumer.others(), describe(action));
     }
 
     public void ended(SlowConsumerEvent consumer, SlowConsumerEvent.EndReason end) {
-        long count = ended.tryAcquire(loop.nanoTime());
-        if (count > 0) {
-            LogEvent.CONSUMER_RECOVERED.log(LOG,
-                    "Slow consumer cleared: {} after {} ms: {}{}", subject(consumer), consumer.sinceMillis(),
-                    switch (end) {
-                        case RECOVERED -> "the consumer caught up or was paused by its client";
-                        case REMOVED -> "the consumer or queue was removed";
-                        case CONSUMER_ATTACHED -> "a consumer attached";
-                        case SETTINGS_CHANGED -> "the slow consumer settings changed";
-                    }, suppressed(count));
-        }
+        LogEvent.CONSUMER_RECOVERED.log(LOG, ended, loop.nanoTime(), "Slow consumer cleared: {} after {} ms: {}",
+                subject(consumer), consumer.sinceMillis(),
+                switch (end) {
+                    case RECOVERED -> "the consumer caught up or was paused by its client";
+                    case REMOVED -> "the consumer or queue was removed";
+                    case CONSUMER_ATTACHED -> "a consumer attached";
+                    case SETTINGS_CHANGED -> "the slow consumer settings changed";
+                });
     }
 
     public void cycled(QueueContext queue, long messages, long bytes, long sinceMillis, long shortfallMessages,
             long shortfallBytes) {
-        long count = cycled.tryAcquire(loop.nanoTime());
-        if (count > 0) {
-            LogEvent.OLDEST_MESSAGES_DROPPED.log(LOG,
-                    "Dropped oldest messages from full {}: {} messages, {} bytes in {} ms; avoiding this needs"
-                            + " capacity for {} more messages and {} more bytes{}",
-                    queue, messages, bytes, sinceMillis, shortfallMessages, shortfallBytes, suppressed(count));
-        }
-    }
-
-    private static String suppressed(long count) {
-        return count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)";
+        LogEvent.OLDEST_MESSAGES_DROPPED.log(LOG, cycled, loop.nanoTime(),
+                "Dropped oldest messages from full {}: {} messages, {} bytes in {} ms; avoiding this needs"
+                        + " capacity for {} more messages and {} more bytes",
+                queue, messages, bytes, sinceMillis, shortfallMessages, shortfallBytes);
     }
 
     private static String subject(SlowConsumerEvent consumer) {

@@ -191,11 +191,7 @@ public final class SessionRegistry {
     }
 
     void logDropped(ServerSession session, int messages) {
-        long count = droppedLines.tryAcquire(context.loop.nanoTime());
-        if (count > 0) {
-            LogEvent.PARKED_MESSAGES_DROPPED.log(LOG,
-                    "Dropped {} blocked, unconfirmed messages because connection {} closed{}", messages, session,
-                    count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)");
-        }
+        LogEvent.PARKED_MESSAGES_DROPPED.log(LOG, droppedLines, context.loop.nanoTime(),
+                "Dropped {} blocked, unconfirmed messages because connection {} closed", messages, session);
     }
 }

@@ -55,12 +55,9 @@ final class DeadLetterQueueCreator {
 
                     @Override
                     public void onFailure(BrokerError error) {
-                        if (failures.tryAcquire(loop.nanoTime()) > 0) {
-                            LogEvent.DEAD_LETTER_QUEUE_NOT_CREATED.log(LOG,
-                                    "Failed to create dead-letter queue '{}' in virtual host '{}': {}", name,
-                                    host.name(),
-                                    error);
-                        }
+                        LogEvent.DEAD_LETTER_QUEUE_NOT_CREATED.log(LOG, failures, loop.nanoTime(),
+                                "Failed to create dead-letter queue '{}' in virtual host '{}': {}", name, host.name(),
+                                error);
                     }
                 }));
     }

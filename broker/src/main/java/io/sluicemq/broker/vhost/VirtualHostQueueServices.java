@@ -197,11 +197,8 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
 
     @Override
     public void onSkipped(String queue, String connection, String limit) {
-        if (skipLog.tryAcquire(context.loop.nanoTime()) > 0) {
-            LogEvent.MESSAGE_SKIPPED.log(LOG,
-                    "Left a message in {} for other consumers: it exceeds {} of connection {}",
-                    queue, limit, connection);
-        }
+        LogEvent.MESSAGE_SKIPPED.log(LOG, skipLog, context.loop.nanoTime(),
+                "Left a message in {} for other consumers: it exceeds {} of connection {}", queue, limit, connection);
     }
 
     @Override

@@ -151,9 +151,8 @@ public final class NodeNetwork implements AutoCloseable {
     }
 
     private void warn(String problem, @Nullable Throwable cause) {
-        if ((cause == null ? connectionLog : requestLog).tryAcquire(System.nanoTime()) > 0) {
-            LogEvent.CLUSTER_PORT_FAILED.log(LOG, "Cluster port: {}", problem, cause);
-        }
+        LogRateLimiter limiter = cause == null ? connectionLog : requestLog;
+        LogEvent.CLUSTER_PORT_FAILED.log(LOG, limiter, System.nanoTime(), "Cluster port: {}", problem, cause);
     }
 
     /** Connects to the port of the peer that serves the given type of request. */

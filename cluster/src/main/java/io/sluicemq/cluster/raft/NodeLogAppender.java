@@ -77,10 +77,9 @@ final class NodeLogAppender extends LogAppenderBase {
     private void logFailure(String node, Exception cause) {
         long now = System.nanoTime();
         boolean unexpected = cause instanceof RuntimeException;
-        boolean report = isRunning() && (unexpected || now - lastReplyNanos > STALL_NANOS);
-        if (report && (unexpected ? bugLog : stallLog).tryAcquire(now) > 0) {
-            LogEvent.CLUSTER_REPLICATION_FAILED.log(
-                    LOGGER, "Replication to node {} is failing: {}", node, cause.toString(), unexpected ? cause : null);
+        if (isRunning() && (unexpected || now - lastReplyNanos > STALL_NANOS)) {
+            LogEvent.CLUSTER_REPLICATION_FAILED.log(LOGGER, unexpected ? bugLog : stallLog, now,
+                    "Replication to node {} is failing: {}", node, cause.toString(), unexpected ? cause : null);
         } else {
             LOGGER.debug("Replication to node {} failed", node, cause);
         }

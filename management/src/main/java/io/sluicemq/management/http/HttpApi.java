@@ -140,12 +140,8 @@ public final class HttpApi {
         } catch (OperationRejectedException e) {
             return respond(ApiException.of(e.error()));
         } catch (RuntimeException e) {
-            long times = failures.tryAcquire(System.nanoTime());
-            if (times > 0) {
-                LogEvent.REQUEST_FAILED.log(LOG, "Internal error in HTTP request {} {}{}", request.method(),
-                        printable(request.rawPath()),
-                        times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)", e);
-            }
+            LogEvent.REQUEST_FAILED.log(LOG, failures, System.nanoTime(), "Internal error in HTTP request {} {}",
+                    request.method(), printable(request.rawPath()), e);
             return ApiResponse.error(500, "internal_error", "internal error; see the broker log");
         }
     }

@@ -705,13 +705,9 @@ public final class QueuePager implements PagedMessageExpiry {
     }
 
     private void logReadFailure(IOException failure) {
-        long times = failures.tryAcquire(loop.nanoTime());
-        if (times > 0) {
-            LogEvent.MESSAGES_UNREADABLE.log(LOG,
-                    "Failed to read paged messages of {} from the journal; retrying in 5 s. Cause: {}{}", queue,
-                    failure.toString(),
-                    times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)");
-        }
+        LogEvent.MESSAGES_UNREADABLE.log(LOG, failures, loop.nanoTime(),
+                "Failed to read paged messages of {} from the journal; retrying in 5 s. Cause: {}", queue,
+                failure.toString());
     }
 
     private void backOff() {

@@ -173,13 +173,9 @@ final class ResumableLinkRegistry {
     }
 
     private void logEviction(LinkNameClaim.Key key, String reason) {
-        long times = logLimiter.tryAcquire(home.nanoTime());
-        if (times > 0) {
-            LogEvent.SUSPENDED_LINK_LIMIT.log(LOG,
-                    "Discarded the resume state of suspended link '{}' of container '{}': {}{}",
-                    key.name(), key.container(), reason,
-                    times == 1 ? "" : " (" + (times - 1) + " similar lines suppressed)");
-        }
+        LogEvent.SUSPENDED_LINK_LIMIT.log(LOG, logLimiter, home.nanoTime(),
+                "Discarded the resume state of suspended link '{}' of container '{}': {}", key.name(), key.container(),
+                reason);
     }
 
     private SuspendedLinkState take(LinkNameClaim.Key key) {

@@ -27,11 +27,9 @@ public final class ConnectionLogger {
     private final String connection;
     private final Output output;
     private final Logger logger;
-    /** Shared, so that a peer cannot flood the log by reconnecting. Null once a virtual host is open. */
-    private @Nullable LogRateLimiter handshakeLimiter;
-    private long periodStart;
-    private int lines;
-    private long suppressed;
+    /** Shared until a virtual host is open, so that a peer cannot flood the log by reconnecting. */
+    private LogRateLimiter limiter;
+    private boolean opened;
 
     /** Creates a logger that uses the shared {@code handshakeLimiter} until {@link #onOpened} is called. */
     public ConnectionLogger(Loop loop, String connection, LogRateLimiter handshakeLimiter, Logger logger) {
@@ -41,42 +39,26 @@ public final class ConnectionLogger {
 
     /** Creates a logger for a connection that has already opened a virtual host. */
     public ConnectionLogger(Loop loop, String connection, Logger logger, Output output) {
-        this(loop, connection, null, logger, output);
+        this(loop, connection, new LogRateLimiter(PERIOD_NANOS, LINES_PER_PERIOD), logger, output);
+        opened = true;
     }
 
-    private ConnectionLogger(Loop loop, String connection, @Nullable LogRateLimiter handshakeLimiter, Logger logger,
-            Output output) {
+    private ConnectionLogger(Loop loop, String connection, LogRateLimiter limiter, Logger logger, Output output) {
         this.loop = loop;
         this.connection = connection;
-        this.handshakeLimiter = handshakeLimiter;
+        this.limiter = limiter;
         this.output = output;
         this.logger = logger;
-        this.periodStart = loop.nanoTime();
     }
 
     /** Logs like {@link LogEvent#log}, unless the rate limit is exceeded. */
     public void log(LogEvent event, String format, @Nullable Object... arguments) {
-        long now = loop.nanoTime();
-        if (handshakeLimiter != null) {
-            long count = handshakeLimiter.tryAcquire(now);
-            if (count > 0) {
-                String others = count == 1 ? "" : " (" + (count - 1) + " lines of other connections suppressed)";
-                output.log(event, connection + others + ": " + format, arguments);
-            }
-            return;
+        long count = limiter.tryAcquire(loop.nanoTime());
+        if (count > 0) {
+            String lines = opened ? " lines" : " lines of other connections";
+            String suppressed = count == 1 ? "" : " (" + (count - 1) + lines + " suppressed)";
+            output.log(event, connection + suppressed + ": " + format, arguments);
         }
-        if (now - periodStart >= PERIOD_NANOS) {
-            periodStart = now;
-            lines = 0;
-        }
-        if (lines == LINES_PER_PERIOD) {
-            suppressed++;
-            return;
-        }
-        lines++;
-        String prefix = suppressed == 0 ? connection : connection + " (" + suppressed + " lines suppressed)";
-        suppressed = 0;
-        output.log(event, prefix + ": " + format, arguments);
     }
 
     /** Logs at DEBUG level without a rate limit. */
@@ -86,6 +68,9 @@ public final class ConnectionLogger {
 
     /** Switches to the per-connection rate limit once the peer has opened a virtual host. */
     public void onOpened() {
-        handshakeLimiter = null;
+        if (!opened) {
+            opened = true;
+            limiter = new LogRateLimiter(PERIOD_NANOS, LINES_PER_PERIOD);
+        }
     }
 }

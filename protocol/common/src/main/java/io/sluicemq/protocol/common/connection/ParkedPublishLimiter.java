@@ -3,6 +3,7 @@ package io.sluicemq.protocol.common.connection;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
@@ -244,7 +245,7 @@ public final class ParkedPublishLimiter {
                     action,
                     describe(reason),
                     bytes,
-                    count == 1 ? "" : " (" + (count - 1) + " similar lines suppressed)");
+                    LogRateLimiter.suffix(count - 1));
         }
     }
 
