@@ -5,7 +5,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Arrays;
 import java.util.zip.CRC32C;
 
@@ -29,10 +28,7 @@ final class ChecksummedFile {
 
     /** Replaces the file atomically and durably. */
     static void write(Path file, byte[] content) throws IOException {
-        Path temporary = file.resolveSibling(file.getFileName() + ".tmp");
-        DurableFiles.sync(Files.write(temporary, withChecksum(content)));
-        Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
-        DurableFiles.sync(file.resolveSibling("."));
+        DurableFiles.replace(file, withChecksum(content));
     }
 
     static byte[] withChecksum(byte[] content) {

@@ -2,6 +2,7 @@ package io.sluicemq.server.data;
 
 import io.sluicemq.server.config.UserConfigKeys;
 import io.sluicemq.store.JournalInspector;
+import io.sluicemq.store.disk.DurableFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -13,7 +14,6 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.ReadOnlyFileSystemException;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
@@ -48,7 +48,7 @@ public final class DataDirectory implements AutoCloseable {
     static final String FORMAT_FILE = "sluicemq.format";
     static final String JOURNAL_MARKER = "sluicemq.journal";
     static final String LOCK_FILE = "sluicemq.lock";
-    private static final String NEW_FORMAT_FILE = FORMAT_FILE + ".new";
+    private static final String NEW_FORMAT_FILE = FORMAT_FILE + DurableFiles.TEMP_SUFFIX;
 
     private static final int FORMAT = 1;
     private static final String FORMAT_TEXT = "sluicemq data folder, format ";
@@ -247,18 +247,10 @@ public final class DataDirectory implements AutoCloseable {
         return pid.matches("\\d{1,18}") ? pid : "";
     }
 
-    /** Writes the format file atomically. */
+    /** Writes the format file atomically and durably. */
     static void writeFormat(Path path) throws IOException {
-        Path temp = path.resolve(NEW_FORMAT_FILE);
-        ByteBuffer text = ByteBuffer.wrap((FORMAT_TEXT + FORMAT + "\n").getBytes(StandardCharsets.US_ASCII));
-        try (FileChannel channel = FileChannel.open(
-                temp, StandardOpenOption.WRITE, StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING)) {
-            while (text.hasRemaining()) {
-                channel.write(text);
-            }
-            channel.force(true);
-        }
-        Files.move(temp, path.resolve(FORMAT_FILE), StandardCopyOption.ATOMIC_MOVE);
+        String text = FORMAT_TEXT + FORMAT + "\n";
+        DurableFiles.replace(path.resolve(FORMAT_FILE), text.getBytes(StandardCharsets.US_ASCII));
     }
 
     public Path path() {

@@ -102,7 +102,6 @@ public final class DataDirectoryBackup {
             return false;
         }
         DataDirectory.writeFormat(target); // last, so that no broker starts on an incomplete backup
-        DurableFiles.sync(target);
         DurableFiles.sync(target.toAbsolutePath().getParent());
         out.println("Backed up " + data + " to " + target + " and verified the copy"
                 + (hasUsers ? ", including users." : "; the data directory has no users file."));

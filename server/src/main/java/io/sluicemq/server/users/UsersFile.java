@@ -11,15 +11,13 @@ import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.PermissionsReader;
 import io.sluicemq.server.config.UserConfigKeys;
 import io.sluicemq.server.config.YamlConfigReader;
+import io.sluicemq.store.disk.DurableFiles;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.OpenOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermission;
@@ -69,7 +67,6 @@ import org.snakeyaml.engine.v2.schema.FailsafeSchema;
 public final class UsersFile {
 
     private static final String LOCK = ".lock";
-    private static final String NEW = ".new";
     private static final Object UPDATE_LOCK = new Object();
     private static final Set<PosixFilePermission> OWNER_ONLY = PosixFilePermissions.fromString("rw-------");
     private static final Set<PosixFilePermission> NON_OWNER_ACCESS = Set.of(
@@ -223,33 +220,18 @@ public final class UsersFile {
     }
 
     private static FileChannel open(Path file) throws IOException {
-        Set<OpenOption> options = Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-        boolean posix = Files.getFileStore(file.getParent()).supportsFileAttributeView("posix");
-        FileAttribute<?>[] mode = posix
+        return FileChannel.open(file, Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE), ownerOnly(file));
+    }
+
+    private static FileAttribute<?>[] ownerOnly(Path file) throws IOException {
+        return Files.getFileStore(file.getParent()).supportsFileAttributeView("posix")
                 ? new FileAttribute<?>[] {PosixFilePermissions.asFileAttribute(OWNER_ONLY)}
                 : new FileAttribute<?>[0];
-        return FileChannel.open(file, options, mode);
     }
 
     /** Replaces any file atomically and durably, making it readable only by its owner. */
     public static void replace(Path target, String text) throws IOException {
-        Path temp = target.resolveSibling(target.getFileName() + NEW);
-        Files.deleteIfExists(temp);
-        try {
-            try (FileChannel channel = open(temp)) {
-                ByteBuffer bytes = StandardCharsets.UTF_8.encode(text);
-                while (bytes.hasRemaining()) {
-                    channel.write(bytes);
-                }
-                channel.force(true);
-            }
-            Files.move(temp, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-        } finally {
-            Files.deleteIfExists(temp);
-        }
-        try (FileChannel dir = FileChannel.open(target.getParent(), StandardOpenOption.READ)) {
-            dir.force(true); // makes the rename durable
-        }
+        DurableFiles.replace(target, text.getBytes(StandardCharsets.UTF_8), ownerOnly(target));
     }
 
     static String text(UsersFileContents stored) {

@@ -5,10 +5,14 @@ import java.nio.channels.FileChannel;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileAttribute;
 
 /** File operations that are durable when they return. */
 public final class DurableFiles {
+
+    public static final String TEMP_SUFFIX = ".new";
 
     private DurableFiles() {}
 
@@ -17,6 +21,24 @@ public final class DurableFiles {
         try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
             channel.force(true);
         }
+    }
+
+    /**
+     * Replaces or creates a file atomically. A crash can leave the new content in a file with the same name and
+     * {@link #TEMP_SUFFIX}, which the next call deletes.
+     *
+     * @param attributes of the new file, such as its permissions
+     */
+    public static void replace(Path file, byte[] content, FileAttribute<?>... attributes) throws IOException {
+        Path temp = file.resolveSibling(file.getFileName() + TEMP_SUFFIX);
+        Files.deleteIfExists(temp);
+        try {
+            sync(Files.write(Files.createFile(temp, attributes), content));
+            Files.move(temp, file, StandardCopyOption.ATOMIC_MOVE);
+        } finally {
+            Files.deleteIfExists(temp);
+        }
+        sync(file.resolveSibling(".")); // makes the rename durable
     }
 
     /**
