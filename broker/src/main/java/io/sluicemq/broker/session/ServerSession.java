@@ -568,11 +568,13 @@ public final class ServerSession
     @Override
     public int publish(Message message, Completion completion, Producer producer) {
         assert context.loop.isCurrent();
-        if (message.exchange().isEmpty()
-                && message.routingKey().startsWith(ReplyAddress.PREFIX)
-                && host.replyRoutes().find(message.routingKey()) == null) {
+        if (isDirectReply(message)) {
             spendUnreserved(producer);
-            return publishReply(message);
+            if (!hasValidReplyAddress(message)) {
+                return 0;
+            }
+            sendDirectReply(message);
+            return 1;
         }
         int reached = route(message);
         if (reached < 0) {
@@ -670,11 +672,21 @@ public final class ServerSession
         return lastRoute;
     }
 
-    private int publishReply(Message message) {
+    @Override
+    public boolean isDirectReply(Message message) {
+        return message.exchange().isEmpty()
+                && message.routingKey().startsWith(ReplyAddress.PREFIX)
+                && host.replyRoutes().find(message.routingKey()) == null;
+    }
+
+    @Override
+    public boolean hasValidReplyAddress(Message message) {
+        return DirectReplyAddress.loopOf(message.routingKey(), registry.peers.length) >= 0;
+    }
+
+    @Override
+    public void sendDirectReply(Message message) {
         int index = DirectReplyAddress.loopOf(message.routingKey(), registry.peers.length);
-        if (index < 0) {
-            return 0;
-        }
         context.counters.published++;
         SessionRegistry target = registry.peers[index];
         if (target == registry) {
@@ -686,7 +698,6 @@ public final class ServerSession
                 DirectReplyAddress.deliver(target, message);
             });
         }
-        return 1;
     }
 
     @Override

@@ -56,6 +56,7 @@ public final class AdmittedTransaction {
     /** Call before the deliveries are settled and the queues apply the outcome. */
     public void complete(boolean commit) {
         buffer.onCommitted(); // the queues own the records in either case
+        buffer.releaseReplies(commit);
         if (commit) {
             request.transferCapacity(here.loop);
             publishes.forEach(publish -> publish.onCommitted(here));

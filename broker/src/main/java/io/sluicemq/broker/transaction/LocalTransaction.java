@@ -6,7 +6,6 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
@@ -84,8 +83,14 @@ public final class LocalTransaction implements Transaction {
         /** Whether the session has created a consumer that must not receive the session's own messages. */
         boolean usesNoLocal();
 
-        /** Publishes immediately, outside the transaction. */
-        int publish(Message message, Completion completion, Producer producer);
+        /** Whether the message is for a direct reply-to address of this broker, which has no queue. */
+        boolean isDirectReply(Message message);
+
+        /** Whether this broker could have generated the address of such a message. */
+        boolean hasValidReplyAddress(Message message);
+
+        /** Sends such a message immediately. The session may have closed. */
+        void sendDirectReply(Message message);
     }
 
     private final Owner session;
@@ -115,12 +120,14 @@ public final class LocalTransaction implements Transaction {
 
     @Override
     public int publish(Message message) {
-        if (message.exchange().isEmpty()
-                && message.routingKey().startsWith(BrokerSession.ReplyAddress.PREFIX)) {
-            // Direct replies bypass queues and cannot be transactional.
-            return session.publish(message, null, null);
-        }
         markActive();
+        if (session.isDirectReply(message)) {
+            if (!session.hasValidReplyAddress(message)) {
+                return 0;
+            }
+            uncommitted.addReply(message);
+            return 1;
+        }
         int found = session.route(message);
         if (found > 0) {
             uncommitted.add(new PendingPublish(
@@ -462,6 +469,7 @@ public final class LocalTransaction implements Transaction {
                 protected void complete(BrokerError rejection) {
                     request.all.forEach(publish -> publish.onEnqueued(here.journal()));
                     ids.release(true);
+                    request.buffer.releaseReplies(true);
                     callback.onSuccess(null);
                 }
             };

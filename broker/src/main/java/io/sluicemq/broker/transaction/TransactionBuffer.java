@@ -1,6 +1,7 @@
 package io.sluicemq.broker.transaction;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.memory.MemoryBudget;
@@ -34,6 +35,7 @@ final class TransactionBuffer {
     private final LoopContext here;
     private List<PendingPublish> publishes = new ArrayList<>();
     private final List<Runnable> retained = new ArrayList<>(0);
+    private final List<Message> replies = new ArrayList<>(0);
     /** Fails the commit while it waits for the journal; otherwise null. */
     private Consumer<BrokerError> abortCommit;
     private long queueEntries;
@@ -72,6 +74,14 @@ final class TransactionBuffer {
         if (failure == null) {
             retained.add(onCommitted);
             grow(bytes, bytes);
+        }
+    }
+
+    /** Holds a direct reply until the commit. It has no queue, so it cannot be paged out. */
+    void addReply(Message reply) {
+        if (failure == null) {
+            replies.add(reply);
+            grow(reply.sizeBytes(), reply.sizeBytes());
         }
     }
 
@@ -204,13 +214,26 @@ final class TransactionBuffer {
     /** Releases the messages' memory and records. */
     void discard() {
         seal().forEach(publish -> publish.discard(here.journal()));
+        replies.clear();
         releaseMemory();
     }
 
-    /** Releases the messages' memory; their records now belong to the queues. */
+    /** Releases the messages' memory; their records now belong to the queues. {@link #releaseReplies} must follow. */
     void onCommitted() {
         retained.forEach(Runnable::run);
+        replies.forEach(reply -> here.memory.charge(reply.sizeBytes()));
         releaseMemory();
+    }
+
+    /** Sends or drops the direct replies, which count as message memory until the outcome is final. */
+    void releaseReplies(boolean send) {
+        for (Message reply : replies) {
+            if (send) {
+                session.sendDirectReply(reply);
+            }
+            here.memory.release(reply.sizeBytes());
+        }
+        replies.clear();
     }
 
     private void releaseMemory() {
