@@ -2,7 +2,6 @@ package io.sluicemq.broker.config;
 
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
-import io.sluicemq.broker.journal.CompletionParticipant;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
 import java.security.SecureRandom;
@@ -21,7 +20,6 @@ import java.util.function.Supplier;
  * @param transactionTimeoutMillis how long a transaction that contains work may be idle; 0 for no limit
  * @param names generates unguessable queue and reply address names; called on any loop
  * @param formats the message formats that the journal may contain
- * @param participant delays responses in addition to the journal; may be null
  * @param addressSettings the initial address settings
  * @param virtualHostLimits size limits by virtual host name; absent hosts are unlimited
  * @param filters parses selectors on any loop (see {@link io.sluicemq.broker.queue.options.QueueOptions#parse}); null if
@@ -34,7 +32,6 @@ public record BrokerConfig(
         long transactionTimeoutMillis,
         Supplier<String> names,
         List<MessageFormat> formats,
-        CompletionParticipant participant,
         AddressSettings addressSettings,
         Map<String, AddressLimits> virtualHostLimits,
         Function<String, MessageFilter> filters) {
@@ -48,48 +45,38 @@ public record BrokerConfig(
     /** Creates a configuration without formats, limits or selectors. */
     public BrokerConfig(List<String> virtualHosts, long memoryBudgetBytes, Supplier<String> names) {
         this(virtualHosts, memoryBudgetBytes, Long.MAX_VALUE, 0, names,
-                List.of(), null, AddressSettings.NONE, Map.of(), null);
+                List.of(), AddressSettings.NONE, Map.of(), null);
     }
 
     public BrokerConfig withMaxTransactionBytes(long bytes) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, bytes, transactionTimeoutMillis,
-                names, formats, participant, addressSettings,
+                names, formats, addressSettings,
                 virtualHostLimits, filters);
     }
 
     public BrokerConfig withTransactionTimeoutMillis(long millis) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, millis, names, formats,
-                participant, addressSettings, virtualHostLimits, filters);
+                addressSettings, virtualHostLimits, filters);
     }
 
     public BrokerConfig withFormats(List<MessageFormat> all) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
-                names, all, participant,
-                addressSettings, virtualHostLimits, filters);
-    }
-
-    public BrokerConfig withParticipant(CompletionParticipant other) {
-        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
-                names, formats, other,
-                addressSettings, virtualHostLimits, filters);
+                names, all, addressSettings, virtualHostLimits, filters);
     }
 
     public BrokerConfig withAddressSettings(AddressSettings settings) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
-                names, formats, participant,
-                settings, virtualHostLimits, filters);
+                names, formats, settings, virtualHostLimits, filters);
     }
 
     public BrokerConfig withVirtualHostLimits(Map<String, AddressLimits> limits) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
-                names, formats, participant,
-                addressSettings, limits, filters);
+                names, formats, addressSettings, limits, filters);
     }
 
     public BrokerConfig withFilters(Function<String, MessageFilter> parser) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
-                names, formats, participant,
-                addressSettings, virtualHostLimits, parser);
+                names, formats, addressSettings, virtualHostLimits, parser);
     }
 
     /** Returns the named format, or null. */

@@ -7,7 +7,6 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.capacity.BlockedProducerGate;
 import io.sluicemq.broker.journal.BrokerJournal;
-import io.sluicemq.broker.journal.CompletionParticipant;
 import io.sluicemq.broker.journal.DuplicateIdStore;
 import io.sluicemq.broker.memory.LoopMemoryTracker;
 import io.sluicemq.broker.memory.MemoryBudget;
@@ -44,12 +43,10 @@ public final class LoopContext {
     /** The same queues by id; empty if there is no journal. */
     public final Map<Long, Queue> queuesById = new HashMap<>();
 
-    private final CompletionParticipant participant;
     private BrokerJournal journal;
 
-    /** @param participant may be null */
     public LoopContext(Loop loop, int loops, MemoryBudget budget, DuplicateIdStore duplicateIds,
-            CompletionParticipant participant, BlockedProducerGate.Listener gateListener,
+            BlockedProducerGate.Listener gateListener,
             ResourceAlarmMonitor.Observer alarmObserver) {
         this.gateListener = gateListener;
         this.duplicateIds = duplicateIds;
@@ -61,17 +58,6 @@ public final class LoopContext {
         this.crossLoop = new CrossLoopBackpressure(loop, loops, journalBackpressure);
         this.periodicTasks = new PeriodicTaskScheduler(loop, counters);
         this.matching = new WorkScheduler(loop);
-        this.participant = participant;
-    }
-
-    public boolean hasParticipant() {
-        return participant != null;
-    }
-
-    public void notifyParticipant(CompletionParticipant.Command command, Completion completion) {
-        if (participant != null) {
-            participant.onCommand(command, completion);
-        }
     }
 
     /** Call once, before the loop has work. */

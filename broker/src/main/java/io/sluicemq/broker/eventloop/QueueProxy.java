@@ -8,7 +8,6 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.journal.BrokerJournal;
-import io.sluicemq.broker.journal.CompletionParticipant;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
@@ -117,23 +116,12 @@ public record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
     }
 
     /** Runs {@code task} once the queue's changes so far are durable. Call on the queue's loop. */
-    public void whenDurable(CompletionParticipant.Command command, Runnable task) {
-        if (!queue.isJournaled() && !home.hasParticipant()) {
-            task.run();
-            return;
-        }
-        Completion durable = new Completion(home.loop) {
-            @Override
-            protected void complete(BrokerError rejection) {
-                task.run();
-            }
-        };
-        home.notifyParticipant(command, durable);
+    public void whenDurable(Runnable task) {
         if (queue.isJournaled()) {
-            durable.addPending();
-            home.journalBackpressure.afterDiscards(() -> home.journal().awaitAll(durable));
+            home.journalBackpressure.afterDiscards(() -> home.whenDurable(task));
+        } else {
+            task.run();
         }
-        durable.seal();
     }
 
     /** Runs {@code task} on the queue's loop. */

@@ -934,11 +934,6 @@ public final class Queue implements QueueContext {
     }
 
     @Override
-    public void onSettling(Completion completion) {
-        effects.onSettling(completion);
-    }
-
-    @Override
     public void onSettled(QueueEntry entry, Outcome outcome, Completion completion, boolean committed) {
         assert loop.isCurrent();
         consumerTimeouts.onSettled(entry);

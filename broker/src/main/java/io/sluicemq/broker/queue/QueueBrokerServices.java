@@ -1,6 +1,5 @@
 package io.sluicemq.broker.queue;
 
-import io.sluicemq.api.Completion;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.history.TrafficSeries;
@@ -18,9 +17,6 @@ public interface QueueBrokerServices extends QueueMemoryAccounting, QueueMetrics
 
     /** Called once, on any loop, while the queue is being constructed. */
     DeadLetterSink deadLettersFor(Queue queue);
-
-    /** Called on the completion's loop when a client awaits the result of a settlement. */
-    void onSettling(Completion completion);
 
     /** Schedules the selector evaluations on the queue's loop. */
     WorkScheduler matching();

@@ -6,13 +6,13 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.bridge.BridgeOperations;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
-import io.sluicemq.api.bridge.BridgeOperations;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
@@ -30,15 +30,14 @@ import io.sluicemq.broker.address.SessionAddressOperations;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.credit.CreditReservation;
+import io.sluicemq.broker.bridge.BridgeQueueRegistry;
+import io.sluicemq.broker.bridge.BridgeSession;
+import io.sluicemq.broker.bridge.SessionBridgeOperations;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.journal.CompletionParticipant;
-import io.sluicemq.broker.bridge.BridgeQueueRegistry;
-import io.sluicemq.broker.bridge.BridgeSession;
-import io.sluicemq.broker.bridge.SessionBridgeOperations;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.memory.UnsentMessageBudget;
 import io.sluicemq.broker.metrics.ProtocolCounters;
@@ -507,8 +506,7 @@ public final class ServerSession
                 if (error != null) {
                     response.failed(queue.loop(), error);
                 } else {
-                    proxy.whenDurable(CompletionParticipant.Command.DELETE,
-                            () -> host.respondAfterRemoval(queue.loop(), response, messages));
+                    proxy.whenDurable(() -> host.respondAfterRemoval(queue.loop(), response, messages));
                 }
             });
         }
@@ -530,7 +528,7 @@ public final class ServerSession
                     response.failed(queue.loop(), locked);
                 } else {
                     long messages = queue.purge();
-                    proxy.whenDurable(CompletionParticipant.Command.PURGE, () -> response.done(queue.loop(), messages));
+                    proxy.whenDurable(() -> response.done(queue.loop(), messages));
                 }
             });
         }
@@ -585,7 +583,6 @@ public final class ServerSession
         RoutingResult route = lastRoute;
         if (completion != null) {
             completion.trackWith(context.metrics.confirmMetrics);
-            context.notifyParticipant(CompletionParticipant.Command.PUBLISH, completion);
         }
         if (producer != null) {
             producer.onRouted(reached);
@@ -949,7 +946,6 @@ public final class ServerSession
             Producer producer,
             boolean onCredit) {
         context.counters.published++;
-        context.notifyParticipant(CompletionParticipant.Command.PUBLISH, completion);
         producer.onRouted(route.size());
         alarm.onPublish(route, message.durable());
         if (onCredit) {

@@ -21,7 +21,6 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
-import io.sluicemq.broker.journal.CompletionParticipant;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
@@ -482,7 +481,6 @@ public final class LocalTransaction implements Transaction {
                     return;
                 }
             }
-            here.notifyParticipant(CompletionParticipant.Command.COMMIT, done);
             if (all.stream().anyMatch(each -> each.route.mustPark(here.journalBackpressure, each.durable))) {
                 park();
             } else if (append()) {

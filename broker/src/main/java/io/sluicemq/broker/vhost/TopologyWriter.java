@@ -3,7 +3,6 @@ package io.sluicemq.broker.vhost;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.Completion;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -14,7 +13,6 @@ import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.journal.CompletionParticipant;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.options.QueueOptions;
@@ -113,7 +111,7 @@ public final class TopologyWriter {
                         host.name(), spec.name(), spec.type(), true, spec.autoDelete(), spec.internal(),
                         spec.arguments())
                 : null;
-        apply(outcome, record, CompletionParticipant.Command.DECLARE, Kind.EXCHANGE, spec.name(), response);
+        apply(outcome, record, false, Kind.EXCHANGE, spec.name(), response);
     }
 
     /** Converts a valid declaration. */
@@ -125,9 +123,7 @@ public final class TopologyWriter {
 
     public void deleteExchange(String name, boolean ifUnused, CrossLoopCallback<Void> response) {
         // publish() journals the deletion and everything it cascades to.
-        apply(published.get().deleteExchange(name, ifUnused), null, CompletionParticipant.Command.DELETE, Kind.EXCHANGE,
-                name,
-                response);
+        apply(published.get().deleteExchange(name, ifUnused), null, true, Kind.EXCHANGE, name, response);
     }
 
     public void bind(QueueOwner session, BindingSpec spec, CrossLoopCallback<Void> response) {
@@ -154,7 +150,7 @@ public final class TopologyWriter {
                 publish(applied, record);
                 host.onBound(binding);
                 removeReplacedBy(binding);
-                respond(CompletionParticipant.Command.BIND, record != null, response, null);
+                respond(record != null, response, null);
             }
             return;
         }
@@ -162,7 +158,7 @@ public final class TopologyWriter {
                 && BindingFilter.isNoLocal(effective.arguments())) {
             published.publish(published.get().withFilterOf(binding));
         }
-        apply(outcome, record, CompletionParticipant.Command.BIND, kind, spec.destination(), response);
+        apply(outcome, record, false, kind, spec.destination(), response);
     }
 
     private void removeReplacedBy(Binding added) {
@@ -210,7 +206,7 @@ public final class TopologyWriter {
                 published.get().unbind(
                         BindingFactory.of(queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue()))),
                 null,
-                CompletionParticipant.Command.UNBIND,
+                true,
                 spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE,
                 spec.destination(),
                 response);
@@ -218,17 +214,14 @@ public final class TopologyWriter {
 
     /** @param added the journal record for a durable addition, or null */
     private void apply(
-            RoutingTableUpdateResult<QueueProxy> outcome, TopologyRecord added, CompletionParticipant.Command command,
-            Kind kind, String name,
+            RoutingTableUpdateResult<QueueProxy> outcome, TopologyRecord added, boolean removal, Kind kind, String name,
             CrossLoopCallback<Void> response) {
         switch (outcome) {
             case RoutingTableUpdateResult.Applied<QueueProxy> applied ->
-                respond(command, publish(applied, added), response, null);
+                respond(publish(applied, added), response, null);
             case RoutingTableUpdateResult.Unchanged<QueueProxy> unchanged -> {
                 // An identical earlier change may not be durable yet, and this caller relies on it too.
-                boolean removal = command == CompletionParticipant.Command.UNBIND
-                        || command == CompletionParticipant.Command.DELETE;
-                respond(command, removal || added != null, response, null);
+                respond(removal || added != null, response, null);
             }
             case RoutingTableUpdateResult.Rejected<QueueProxy> refused ->
                 response.failed(home.loop, TopologyErrors.of(refused.reason(), kind, name, host.name()));
@@ -236,25 +229,12 @@ public final class TopologyWriter {
     }
 
     /** Responds once all changes so far are durable; a transient change does not wait for the journal. */
-    private <T> void respond(CompletionParticipant.Command command, boolean durable, CrossLoopCallback<T> response,
-            T result) {
-        boolean waits = durable && home.journal() != null;
-        if (!waits && !home.hasParticipant()) {
+    private <T> void respond(boolean durable, CrossLoopCallback<T> response, T result) {
+        if (durable) {
+            home.whenDurable(() -> response.done(home.loop, result));
+        } else {
             response.done(home.loop, result);
-            return;
         }
-        Completion completion = new Completion(home.loop) {
-            @Override
-            protected void complete(BrokerError rejection) {
-                response.done(home.loop, result);
-            }
-        };
-        home.notifyParticipant(command, completion);
-        if (waits) {
-            completion.addPending();
-            home.journal().awaitAll(completion);
-        }
-        completion.seal();
     }
 
     /** Journals the change and publishes the new table; returns whether the change is durable. */
@@ -371,7 +351,7 @@ public final class TopologyWriter {
             } else {
                 queue.markUsed();
                 QueueStatus status = queue.status();
-                existing.whenDurable(CompletionParticipant.Command.DECLARE, () -> response.done(queue.loop(), status));
+                existing.whenDurable(() -> response.done(queue.loop(), status));
             }
         });
     }
@@ -451,7 +431,7 @@ public final class TopologyWriter {
         if (bound != null) {
             bind(spec.name(), bound);
         }
-        respond(CompletionParticipant.Command.DECLARE, record != null, response, new QueueStatus(spec.name(), 0, 0));
+        respond(record != null, response, new QueueStatus(spec.name(), 0, 0));
     }
 
     private void bind(String queue, InitialBinding bound) {

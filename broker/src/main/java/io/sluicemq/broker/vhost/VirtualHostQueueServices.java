@@ -17,7 +17,6 @@ import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.history.TrafficSeries;
 import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
-import io.sluicemq.broker.journal.CompletionParticipant;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
@@ -121,11 +120,6 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
         if (queue.isJournaled()) {
             context.journal().append(new TopologyRecord.QueueDeleted(queue.id()));
         }
-    }
-
-    @Override
-    public void onSettling(Completion completion) {
-        context.notifyParticipant(CompletionParticipant.Command.SETTLE, completion);
     }
 
     @Override

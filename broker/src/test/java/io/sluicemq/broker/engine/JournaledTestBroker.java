@@ -3,7 +3,6 @@ package io.sluicemq.broker.engine;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.config.BrokerConfig;
-import io.sluicemq.broker.journal.CompletionParticipant;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -57,10 +56,6 @@ final class JournaledTestBroker extends TestBroker {
 
         Setup withAddressSettings(AddressSettings settings) {
             return new Setup(loops, config.withAddressSettings(settings), options);
-        }
-
-        Setup withWitness(CompletionParticipant witness) {
-            return new Setup(loops, config.withParticipant(witness), options);
         }
 
         Setup withFilters(Function<String, MessageFilter> filters) {

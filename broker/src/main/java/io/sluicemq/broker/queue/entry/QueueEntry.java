@@ -273,9 +273,6 @@ public final class QueueEntry implements Delivery, Runnable {
         if (state != DELIVERED || consumer.isPresettled()) {
             throw new IllegalStateException("delivery is already settled");
         }
-        if (completion != null) {
-            queue.onSettling(completion);
-        }
         this.outcome = (byte) outcome.ordinal();
         this.completion = completion;
         state = SETTLING;

@@ -20,9 +20,6 @@ public interface QueueEntryOwner {
 
     Loop loop();
 
-    /** Called on the consumer's loop when a client awaits the result of a settlement. */
-    void onSettling(Completion completion);
-
     /** Called on the queue's loop when a get or an ended consumer no longer references an unacknowledged message. */
     void onMessageReleased();
 

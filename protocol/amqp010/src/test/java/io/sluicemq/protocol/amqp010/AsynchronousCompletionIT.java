@@ -99,51 +99,33 @@ class AsynchronousCompletionIT {
         assertThat(consumer.isComplete(accept)).isTrue();
     }
 
-    /** r1: each command needs both the store and the participant, in either order. */
+    /** r1: a cluster replicates the store, so every kind of command that waits for the store waits for the cluster. */
     @Test
-    void shouldLetAParticipantHoldEveryKindOfCommand() {
-        broker.participantHolds = true;
-        for (boolean storeFirst : new boolean[] {true, false}) {
-            WirePeer peer = broker.connect();
-            broker.holdStore();
-            assertNeedsBoth(peer, peer.declare("q"), storeFirst);
-            assertNeedsBoth(peer, peer.bind("q", "amq.direct"), storeFirst);
-            assertNeedsBoth(peer, peer.publish("", "q", true, "m"), storeFirst);
-            assertThat(peer.consume("q")).containsExactly("m");
-            long transfer = peer.messages.getFirst().id();
-            assertNeedsBoth(peer, peer.send(StructType.MESSAGE_ACCEPT, transfer, transfer), storeFirst);
-            assertNeedsBoth(peer, peer.send(StructType.QUEUE_DELETE.builder().set("queue", "q")), storeFirst);
-        }
+    void shouldLetTheStoreHoldEveryKindOfCommand() {
+        WirePeer peer = broker.connect();
+        broker.holdStore();
+        assertNeedsTheStore(peer, peer.declare("q"));
+        assertNeedsTheStore(peer, peer.bind("q", "amq.direct"));
+        assertNeedsTheStore(peer, peer.publish("", "q", true, "m"));
+        assertThat(peer.consume("q")).containsExactly("m");
+        long transfer = peer.messages.getFirst().id();
+        assertNeedsTheStore(peer, peer.send(StructType.MESSAGE_ACCEPT, transfer, transfer));
+        assertNeedsTheStore(peer, peer.send(StructType.QUEUE_DELETE.builder().set("queue", "q")));
     }
 
-    private void assertNeedsBoth(WirePeer peer, long id, boolean storeFirst) {
-        if (storeFirst) {
-            broker.releaseStore();
-        } else {
-            releaseParticipant();
-        }
+    private void assertNeedsTheStore(WirePeer peer, long id) {
         assertThat(peer.isComplete(id)).as("command %d", id).isFalse();
         broker.releaseStore();
-        releaseParticipant();
         assertThat(peer.isComplete(id)).as("command %d", id).isTrue();
         broker.holdStore();
-    }
-
-    private void releaseParticipant() {
-        while (!broker.held.isEmpty()) {
-            broker.held.removeFirst().succeedFromAnyThread();
-            broker.settle();
-        }
     }
 
     /** r2. The transport fails the test if anything is written outside the connection's loop. */
     @Test
     void shouldCompleteFromAnotherThread() throws InterruptedException {
-        broker.participantHolds = true;
         broker.holdStore();
         long transfer = producer.publish("", "a", true, "m");
-        broker.releaseStore();
-        Thread.ofPlatform().start(broker.held.removeFirst()::succeedFromAnyThread).join();
+        Thread.ofPlatform().start(broker::runStore).join();
         assertThat(producer.isComplete(transfer)).isFalse();
         broker.settle();
         assertThat(producer.isComplete(transfer)).isTrue();

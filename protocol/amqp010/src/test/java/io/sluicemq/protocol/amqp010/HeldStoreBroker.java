@@ -1,7 +1,6 @@
 package io.sluicemq.protocol.amqp010;
 
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.Completion;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.SaslExchange;
 import io.sluicemq.api.auth.SaslStep;
@@ -27,23 +26,19 @@ import io.sluicemq.testkit.ManualLoopGroup;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
 
-/** The real broker and journal on manually driven loops. A test can hold the disk and a completion participant. */
+/** The real broker and journal on manually driven loops. A test can hold the disk. */
 final class HeldStoreBroker implements Authenticator {
 
     static final int MAX_MESSAGE_BYTES = 3 << 20;
 
     final ManualLoopGroup loops = new ManualLoopGroup(2);
-    /** The completions that the participant is holding. */
-    final ArrayDeque<Completion> held = new ArrayDeque<>();
 
     final Protocol protocol;
-    boolean participantHolds;
 
     private final SimulatedDisk disk;
     private final ManualWorkerScheduler workers = new ManualWorkerScheduler(loops::nanoTime);
@@ -61,13 +56,7 @@ final class HeldStoreBroker implements Authenticator {
         BrokerConfig config = new BrokerConfig(List.of("/"), 1L << 30)
                 .withAddressSettings(new AddressSettings(List.of(
                         new AddressSettings.Rule("full", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))))
-                .withFormats(List.of(provider.format()))
-                .withParticipant((_, completion) -> {
-                    if (participantHolds) {
-                        completion.addPending();
-                        held.add(completion);
-                    }
-                });
+                .withFormats(List.of(provider.format()));
         JournalOptions options = JournalOptions.defaults()
                 .withSegmentBytes(64 << 10)
                 .withBuffers(8, 16 << 10)
@@ -117,6 +106,11 @@ final class HeldStoreBroker implements Authenticator {
     void releaseStore() {
         storeHeld = false;
         settle();
+    }
+
+    /** Writes and syncs on the calling thread, without running the loops. */
+    void runStore() {
+        workers.runAll();
     }
 
     /** Runs until everything is idle and batched completions are sent. */

@@ -4,14 +4,11 @@ import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.session.BrokerSession;
-import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.broker.journal.CompletionParticipant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -19,24 +16,21 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** A completion participant that finishes later, on its own thread, delays the response to every command. */
-class CompletionParticipantTest {
+/** The response to every command that changes durable state waits for the journal. */
+class DurableResponseTest {
 
-    private final List<Completion> held = new ArrayList<>();
-    private final List<CompletionParticipant.Command> seen = new ArrayList<>();
-    private boolean holding;
+    enum Command {
+        PUBLISH,
+        SETTLE,
+        COMMIT,
+        DECLARE,
+        BIND,
+        UNBIND,
+        DELETE,
+        PURGE
+    }
 
-    private final CompletionParticipant witness = (command, completion) -> {
-        assertThat(completion.loop().isCurrent()).isTrue();
-        if (holding) {
-            seen.add(command);
-            completion.addPending();
-            held.add(completion);
-        }
-    };
-
-    private static RecordingCallback<?> asks(TestClient client, Delivery delivery,
-            CompletionParticipant.Command command, boolean durable) {
+    private static RecordingCallback<?> asks(TestClient client, Delivery delivery, Command command, boolean durable) {
         BrokerSession.BindingSpec bound = new BrokerSession.BindingSpec("amq.direct", "q", false, "bound", Map.of());
         return switch (command) {
             case PUBLISH -> client.publishesConfirmed(
@@ -71,83 +65,46 @@ class CompletionParticipantTest {
         return client.gets("q");
     }
 
-    private void letGoFromOutside() {
-        Thread other = new Thread(() -> held.forEach(Completion::succeedFromAnyThread));
-        other.start();
-        try {
-            other.join();
-        } catch (InterruptedException e) {
-            throw new AssertionError(e);
-        }
-    }
-
     @ParameterizedTest
-    @EnumSource(CompletionParticipant.Command.class)
-    void shouldDelayTheResponseAfterTheCommandIsDurable(CompletionParticipant.Command command) {
-        JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(3).withWitness(witness));
+    @EnumSource(Command.class)
+    void shouldRespondOnceTheCommandIsDurable(Command command) {
+        JournaledTestBroker broker = JournaledTestBroker.fresh(3);
         TestClient client = broker.connect(1);
         Delivery delivery = prepare(client, true);
-        holding = true;
+        broker.pauseDisk();
         RecordingCallback<?> answer = asks(client, delivery, command, true);
-        assertThat(seen).containsExactly(command);
         assertThat(answer.done).isFalse();
-        letGoFromOutside();
-        assertThat(answer.done).isFalse();
-        broker.settle();
+        broker.resumeDisk();
         assertThat(answer.done).isTrue();
         assertThat(answer.error).isNull();
     }
 
     @ParameterizedTest
-    @EnumSource(CompletionParticipant.Command.class)
-    void shouldWaitForTheJournalWhenTheParticipantIsFaster(CompletionParticipant.Command command) {
-        JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(3).withWitness(witness));
-        TestClient client = broker.connect(1);
-        Delivery delivery = prepare(client, true);
-        holding = true;
-        broker.pauseDisk();
-        RecordingCallback<?> answer = asks(client, delivery, command, true);
-        letGoFromOutside();
-        broker.settle();
-        assertThat(answer.done).isFalse();
-        broker.resumeDisk();
-        assertThat(answer.done).isTrue();
-    }
-
-    @ParameterizedTest
-    @EnumSource(CompletionParticipant.Command.class)
-    void shouldDelayTheResponseOfAnInMemoryBroker(CompletionParticipant.Command command) {
-        TestBroker broker = new TestBroker(
-                new io.sluicemq.testkit.ManualLoopGroup(3),
-                new BrokerConfig(List.of("/"), 1L << 40).withParticipant(witness), null, state -> {});
+    @EnumSource(Command.class)
+    void shouldNotWaitForTheDiskIfTheQueueIsTransient(Command command) {
+        JournaledTestBroker broker = JournaledTestBroker.fresh(3);
         TestClient client = broker.connect(1);
         Delivery delivery = prepare(client, false);
-        holding = true;
+        broker.pauseDisk();
         RecordingCallback<?> answer = asks(client, delivery, command, false);
-        assertThat(seen).containsExactly(command);
-        assertThat(answer.done).isFalse();
-        letGoFromOutside();
-        broker.settle();
         assertThat(answer.done).isTrue();
+        assertThat(answer.error).isNull();
     }
 
     @Test
     void shouldDelayExchangeCommandsAndRedeclarations() {
-        JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withWitness(witness));
+        JournaledTestBroker broker = JournaledTestBroker.fresh(2);
         TestClient client = broker.connect(1);
-        prepare(client, true);
-        holding = true;
+        broker.pauseDisk();
         List<RecordingCallback<?>> answers = new ArrayList<>();
-        answers.add(client.<BrokerSession.QueueStatus>asks(reply -> declare(client, "q", true, reply)));
+        for (int i = 0; i < 2; i++) {
+            answers.add(client.<BrokerSession.QueueStatus>asks(reply -> declare(client, "q", true, reply)));
+        }
         answers.add(client.<Void>asks(reply -> client.client.declareExchange(
                 new BrokerSession.ExchangeSpec("e", "direct", true, false, false, Map.of()), reply)));
         answers.add(client.<Void>asks(reply -> client.client.deleteExchange("e", false, reply)));
-        assertThat(seen).containsExactly(
-                CompletionParticipant.Command.DECLARE, CompletionParticipant.Command.DECLARE,
-                CompletionParticipant.Command.DELETE);
         assertThat(answers).noneMatch(answer -> answer.done);
-        letGoFromOutside();
-        broker.settle();
+        broker.resumeDisk();
         assertThat(answers).allMatch(answer -> answer.done && answer.error == null);
     }
 }
