@@ -1,7 +1,6 @@
 package io.sluicemq.broker.transaction;
 
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.admission.NetAdmissionRequest;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
@@ -9,26 +8,21 @@ import io.sluicemq.broker.queue.entry.CommittedMessage;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Function;
 
 /** A transaction whose capacity is reserved and whose bodies are journaled, so that its commit cannot wait or fail. */
 @LoopOwned
 public final class AdmittedTransaction {
 
     private final LoopContext here;
-    private final NetAdmissionRequest request;
+    private final CommitRequest request;
     private final TransactionBuffer buffer;
     private final List<PendingPublish> publishes;
-    private final Function<QueueProxy, List<CommittedMessage>> batches;
 
-    AdmittedTransaction(
-            LoopContext here, NetAdmissionRequest request, TransactionBuffer buffer, List<PendingPublish> publishes,
-            Function<QueueProxy, List<CommittedMessage>> batches) {
-        this.here = here;
+    AdmittedTransaction(CommitRequest request) {
+        this.here = request.transaction.here;
         this.request = request;
-        this.buffer = buffer;
-        this.publishes = publishes;
-        this.batches = batches;
+        this.buffer = request.buffer;
+        this.publishes = request.all;
     }
 
     /** One queue's messages, and whether capacity is reserved for them in its account. */
@@ -39,7 +33,7 @@ public final class AdmittedTransaction {
         Map<Queue, Batch> all = new LinkedHashMap<>();
         for (int i = 0; i < request.targets().length; i++) {
             QueueProxy target = request.targets()[i];
-            all.put(target.queue(), new Batch(batches.apply(target), request.isReserved(i)));
+            all.put(target.queue(), new Batch(request.messagesFor(target), request.isReserved(i)));
         }
         return all;
     }

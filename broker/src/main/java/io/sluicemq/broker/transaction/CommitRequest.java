@@ -1,0 +1,279 @@
+package io.sluicemq.broker.transaction;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.admission.NetAdmissionRequest;
+import io.sluicemq.broker.admission.PublishDeferrer;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.ExchangeUsageCharge;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.entry.CommittedMessage;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.settings.DeferralQueue;
+import io.sluicemq.broker.transaction.LocalTransaction.PendingSettlement;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiPredicate;
+
+/** Reserves the capacity of one commit in every account, and then in every queue that may reject its messages. */
+@LoopOwned
+final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer.Deferrable {
+
+    private static final long[] NOTHING = {0, 0};
+
+    final LocalTransaction transaction;
+    final TransactionBuffer buffer;
+    final List<PendingPublish> all;
+    /** The publishes routed to each queue. */
+    final Map<QueueProxy, List<PendingPublish>> batches;
+    final List<PendingSettlement> acks;
+    final Callback<Void> callback;
+    private final LoopContext here;
+    private final Map<CapacityAccount, long[]> exchanges;
+
+    private CommitRequest(
+            LocalTransaction transaction, TransactionBuffer buffer, List<PendingPublish> all,
+            Map<QueueProxy, List<PendingPublish>> batches, List<PendingSettlement> acks, Callback<Void> callback,
+            Map<CapacityAccount, long[]> exchanges) {
+        super(batches.keySet().toArray(QueueProxy[]::new), exchanges.keySet().toArray(CapacityAccount[]::new));
+        this.transaction = transaction;
+        this.here = transaction.here;
+        this.buffer = buffer;
+        this.all = all;
+        this.batches = batches;
+        this.acks = acks;
+        this.callback = callback;
+        this.exchanges = exchanges;
+    }
+
+    static void submit(
+            LocalTransaction transaction, TransactionBuffer buffer, List<PendingSettlement> acks,
+            Callback<Void> callback, long sinceNanos) {
+        AdmissionController admission = transaction.session.admission();
+        List<PendingPublish> all = buffer.seal();
+        all.forEach(publish -> publish.divert(admission));
+        Map<QueueProxy, List<PendingPublish>> batches = new LinkedHashMap<>();
+        for (PendingPublish publish : all) {
+            for (QueueProxy target : publish.route.targets()) {
+                batches.computeIfAbsent(target, _ -> new ArrayList<>()).add(publish);
+            }
+        }
+        admission.submit(
+                new CommitRequest(transaction, buffer, all, batches, acks, callback, demandByExchange(all)),
+                transaction, sinceNanos);
+    }
+
+    List<CommittedMessage> messagesFor(QueueProxy queue) {
+        return Collections.unmodifiableList(batches.get(queue));
+    }
+
+    @Override
+    protected List<QueueEntry> removedEntries() {
+        return settledEntries((entry, outcome) -> freesCapacity(entry, outcome));
+    }
+
+    @Override
+    protected List<QueueEntry> deadLetteredEntries() {
+        return settledEntries(
+                (entry, outcome) -> outcome == Delivery.Outcome.REJECTED && !freesCapacity(entry, outcome));
+    }
+
+    private List<QueueEntry> settledEntries(BiPredicate<QueueEntry, Delivery.Outcome> filter) {
+        List<QueueEntry> entries = new ArrayList<>();
+        for (PendingSettlement settlement : acks) {
+            for (Delivery delivery : settlement.deliveries()) {
+                if (delivery.origin() instanceof QueueEntry entry && filter.test(entry, settlement.outcome())) {
+                    entries.add(entry);
+                }
+            }
+        }
+        return entries;
+    }
+
+    @Override
+    protected long bytes(int target) {
+        long bytes = 0;
+        for (PendingPublish publish : batches.get(targets()[target])) {
+            bytes += publish.sizeBytes();
+        }
+        return bytes;
+    }
+
+    @Override
+    protected long messages(int target) {
+        return batches.get(targets()[target]).size();
+    }
+
+    @Override
+    protected long exchangeBytes(CapacityAccount exchange) {
+        return exchanges.getOrDefault(exchange, NOTHING)[0];
+    }
+
+    @Override
+    public long exchangeMessages(CapacityAccount exchange) {
+        return exchanges.getOrDefault(exchange, NOTHING)[1];
+    }
+
+    @Override
+    public long memoryBytes() {
+        return 0; // already charged at publish time
+    }
+
+    @Override
+    protected Producer producer() {
+        return null;
+    }
+
+    @Override
+    protected void onBlocked(CapacityAccount account) {}
+
+    @Override
+    protected void onAdmitted() {
+        for (QueueProxy target : targets()) {
+            if (DeferralQueue.isName(target.queue().name()) && target.queue().isRemoved()) {
+                release(here.loop, null);
+                onRejected(new BrokerError.Unavailable("the commit was blocked until its deferral queue expired"));
+                return;
+            }
+        }
+        for (PendingPublish publish : all) {
+            if (publish.exchange != null) {
+                publish.charge(new ExchangeUsageCharge(
+                        publish.exchange, publish.sizeBytes(), publish.route.size()));
+            }
+        }
+        reserveInQueues();
+    }
+
+    @Override
+    protected void onRejected(BrokerError error) {
+        buffer.discard();
+        callback.onFailure(error);
+    }
+
+    @Override
+    protected void onBlockTimeout(CapacityAccount account) {
+        here.counters.refusedByPolicy++;
+        account.recordRejected();
+        onRejected(account.blockTimeoutError());
+    }
+
+    @Override
+    public List<Message> messagesBlockedBy(CapacityAccount full) {
+        List<PendingPublish> blocked = all.stream()
+                .filter(each -> PublishDeferrer.accounts(each.route, each.exchange).anyMatch(full::equals))
+                .toList();
+        // A record names its queues.
+        return blocked.stream().anyMatch(PendingPublish::hasRecord)
+                ? null
+                : blocked.stream().map(PendingPublish::message).toList();
+    }
+
+    @Override
+    public void resubmit() {
+        submit(transaction, buffer, acks, callback, sinceNanos());
+    }
+
+    @Override
+    protected void onCancelled() {
+        buffer.discard();
+        here.counters.droppedUnconfirmed += all.size();
+        // The failure returns the deliveries to the caller; use a separate task to avoid re-entrancy.
+        here.loop.execute(() -> callback.onFailure(
+                new BrokerError.Unavailable("connection closed while the commit was blocked")));
+    }
+
+    /** A full queue with the drop policy receives none of the transaction's messages. */
+    @Override
+    protected void onDropped(int target, CapacityAccount full) {
+        QueueProxy queue = targets()[target];
+        for (PendingPublish publish : batches.remove(queue)) {
+            here.counters.droppedByPolicy++;
+            full.recordDropped();
+            publish.removeTarget(queue, here.journal());
+        }
+        all.removeIf(publish -> publish.route.size() == 0);
+        recountExchanges();
+    }
+
+    @Override
+    protected QueueProxy[] onDropped(CapacityAccount exchange) {
+        for (PendingPublish publish : all) {
+            if (publish.exchange == exchange) {
+                here.counters.droppedByPolicy++;
+                exchange.recordDropped();
+                publish.discard(here.journal());
+            }
+        }
+        all.removeIf(publish -> publish.exchange == exchange);
+        batches.values().forEach(batch -> batch.removeIf(publish -> publish.exchange == exchange));
+        batches.values().removeIf(List::isEmpty);
+        recountExchanges();
+        return batches.keySet().toArray(QueueProxy[]::new);
+    }
+
+    private void recountExchanges() {
+        exchanges.clear();
+        exchanges.putAll(demandByExchange(all));
+    }
+
+    /** The bytes and messages charged to each exchange account. */
+    private static Map<CapacityAccount, long[]> demandByExchange(List<PendingPublish> all) {
+        Map<CapacityAccount, long[]> sums = new LinkedHashMap<>();
+        for (PendingPublish publish : all) {
+            if (publish.exchange != null) {
+                long[] sum = sums.computeIfAbsent(publish.exchange, account -> new long[2]);
+                sum[0] += ExchangeUsageCharge.bytes(publish.sizeBytes(), publish.route.size());
+                sum[1]++;
+            }
+        }
+        return sums;
+    }
+
+    /** Reserves space in each queue whose length limit rejects overflow. */
+    private void reserveInQueues() {
+        List<QueueProxy> reserved = new ArrayList<>();
+        Completion reservations = new Completion(here.loop) {
+            @Override
+            protected void complete(BrokerError rejection) {
+                if (rejection != null) {
+                    for (QueueProxy proxy : reserved) {
+                        proxy.run(here.loop, () -> proxy.queue().withdraw(messagesFor(proxy)));
+                    }
+                    release(here.loop, null);
+                    buffer.discard();
+                    callback.onFailure(rejection);
+                } else {
+                    new CommitTask(CommitRequest.this).start();
+                }
+            }
+        };
+        for (QueueProxy proxy : batches.keySet()) {
+            if (!proxy.queue().options().rejectsOverflow()) {
+                continue;
+            }
+            List<CommittedMessage> messages = messagesFor(proxy);
+            reservations.addPending();
+            proxy.run(here.loop, () -> {
+                BrokerError error = proxy.queue().promise(messages);
+                if (error != null) {
+                    reservations.fail(proxy.home().loop, error);
+                } else {
+                    proxy.home().loop.send(here.loop, () -> reserved.add(proxy));
+                    reservations.succeed(proxy.home().loop);
+                }
+            });
+        }
+        reservations.seal();
+    }
+}
