@@ -13,7 +13,6 @@ import io.netty.handler.codec.DecoderException;
 import io.netty.handler.ssl.SslCloseCompletionEvent;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
-import io.netty.util.ReferenceCountUtil;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.transport.ChunkedOutput;
@@ -25,11 +24,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.TaskFailureHandler;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.security.cert.X509Certificate;
-import java.util.ArrayDeque;
 import java.util.List;
-import javax.net.ssl.SSLPeerUnverifiedException;
-import javax.security.auth.x500.X500Principal;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -100,12 +95,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private boolean transferring;
     /** Bytes written since the last flush. Reaching {@link #MAX_ITERATION_BYTES} schedules another flush. */
     private long iterationBytes;
-    /** Buffers and chunked output not yet passed to the channel. */
-    private final ArrayDeque<Object> pending = new ArrayDeque<>(0);
-
-    private long pendingBytes;
-    /** Bytes already written from the head of {@link #pending}, if it is chunked output. */
-    private long pendingPosition;
+    private final PendingOutput pending = new PendingOutput();
     private boolean lastWritable = true;
 
     private long receivedBytes;
@@ -302,16 +292,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             inputEnded = true;
             endInput();
         } else if (event instanceof SslHandshakeCompletionEvent handshake && handshake.isSuccess()) {
-            peer = new Authenticator.Peer(peer.address(), peer.loopback(), certificate());
-        }
-    }
-
-    /** Returns the subject of the verified client certificate, or null if the client sent none. */
-    private X500Principal certificate() {
-        try {
-            return ((X509Certificate) tls.engine().getSession().getPeerCertificates()[0]).getSubjectX500Principal();
-        } catch (SSLPeerUnverifiedException e) {
-            return null;
+            peer = new Authenticator.Peer(peer.address(), peer.loopback(), TlsServerContext.clientSubject(tls));
         }
     }
 
@@ -430,8 +411,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             return;
         }
         if (bytes.length() > 0) {
-            pending.addLast(bytes);
-            pendingBytes += bytes.length();
+            pending.add(bytes);
             writePending();
             checkOutputLimit();
         }
@@ -440,40 +420,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     /** Writes pending output until the channel is unwritable or the iteration limit is reached. */
     private void writePending() {
         while (!pending.isEmpty() && channel.isWritable() && iterationBytes < MAX_ITERATION_BYTES) {
-            if (pending.peekFirst() instanceof ByteBuf bytes) {
-                pending.removeFirst();
-                pendingBytes -= bytes.readableBytes();
-                send(bytes, bytes.readableBytes());
-            } else {
-                sendChunk((ChunkedOutput) pending.peekFirst());
-            }
+            send(pending.poll(channel.alloc(), CHUNK_BYTES));
         }
-    }
-
-    private void sendChunk(ChunkedOutput bytes) {
-        int length = (int) Math.min(CHUNK_BYTES, bytes.length() - pendingPosition);
-        ByteBuf chunk = channel.alloc().directBuffer(length, length);
-        try {
-            bytes.copy(pendingPosition, chunk.nioBuffer(0, length));
-        } catch (RuntimeException | Error e) {
-            chunk.release();
-            throw e;
-        }
-        chunk.writerIndex(length);
-        pendingPosition += length;
-        pendingBytes -= length;
-        if (pendingPosition == bytes.length()) {
-            pending.removeFirst();
-            pendingPosition = 0;
-        }
-        send(chunk, length);
-    }
-
-    private void releasePending() {
-        pending.forEach(ReferenceCountUtil::release);
-        pending.clear();
-        pendingBytes = 0;
-        pendingPosition = 0;
     }
 
     @Override
@@ -505,15 +453,15 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         if (length == 0 || lastBytesSent) {
             bytes.release();
         } else if (pending.isEmpty()) {
-            send(bytes, length);
+            send(bytes);
         } else {
-            pending.addLast(bytes);
-            pendingBytes += length;
+            pending.add(bytes);
             checkOutputLimit();
         }
     }
 
-    private void send(Object bytes, long length) {
+    private void send(ByteBuf bytes) {
+        int length = bytes.readableBytes();
         connections.written(length);
         sentBytes += length;
         iterationBytes += length;
@@ -589,7 +537,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     /** Stops reading from a peer that is not reading its responses. */
     private void checkOutputLimit() {
         if (!outputBlocked && !canWrite()
-                && pendingBytes + channel.bytesBeforeWritable()
+                && pending.bytes() + channel.bytesBeforeWritable()
                         > options.outputLimitBytes() - options.lowWaterBytes()) {
             outputBlocked = true;
             adjustReading();
@@ -635,7 +583,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private void onCloseTimeout() {
         if (!closed) {
             LOG.debug("{}: Timeout waiting for the peer to close the socket after {}", name, options.closeTimeout());
-            releasePending();
+            pending.release();
             closeSocket();
         }
     }
@@ -666,7 +614,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         lastBytesSent = true;
         timeout.cancel();
         releaseInput();
-        releasePending();
+        pending.release();
         closeSocket();
     }
 
@@ -696,7 +644,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         closed = true;
         timeout.cancel();
         releaseInput();
-        releasePending();
+        pending.release();
         connections.unregister(this);
         if (engine != null) {
             failures.runGuarded(engine::closed);

@@ -18,6 +18,8 @@ import java.util.Arrays;
 import java.util.List;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.security.auth.x500.X500Principal;
 
 /** A listener's certificate, key and client authentication settings for TLS 1.2 or 1.3. Immutable. */
 public final class TlsServerContext {
@@ -150,5 +152,14 @@ public final class TlsServerContext {
         SslHandler handler = context.newHandler(allocator);
         handler.setHandshakeTimeoutMillis(0);
         return handler;
+    }
+
+    /** Returns the subject of the verified client certificate, or null if the client sent none. */
+    static X500Principal clientSubject(SslHandler tls) {
+        try {
+            return ((X509Certificate) tls.engine().getSession().getPeerCertificates()[0]).getSubjectX500Principal();
+        } catch (SSLPeerUnverifiedException e) {
+            return null;
+        }
     }
 }
