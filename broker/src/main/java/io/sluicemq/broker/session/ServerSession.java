@@ -29,6 +29,7 @@ import io.sluicemq.base.Quota;
 import io.sluicemq.broker.address.SessionAddressOperations;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.PublishDeferrer;
+import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.bridge.BridgeQueueRegistry;
 import io.sluicemq.broker.bridge.BridgeSession;
@@ -125,7 +126,7 @@ public final class ServerSession
         this.alarm = new SessionAlarmState(context, spec);
         this.stallDetector = new OutputStallDetector(this, spec.listener());
         this.addresses = new SessionAddressOperations(
-                this, host, (exchange, key) -> routeFor(CreditReservation.probe(exchange, key)).targets());
+                this, host, (exchange, key) -> routeFor(RouteProbe.of(exchange, key)).targets());
         this.authorizer = new Authorizer(spec.user(), host, context.metrics, this);
     }
 
@@ -223,7 +224,7 @@ public final class ServerSession
     @Override
     public void checkResourceAlarm(String exchange, String routingKey) {
         if (context.alarms.isActive()) {
-            alarm.onPublish(routeFor(CreditReservation.probe(exchange, routingKey)), false);
+            alarm.onPublish(routeFor(RouteProbe.of(exchange, routingKey)), false);
         }
     }
 

@@ -1,23 +1,18 @@
 package io.sluicemq.broker.admission.credit;
 
-import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
-import io.sluicemq.broker.admission.AdmissionRequest;
+import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.routing.RoutingTable;
-import java.util.List;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -122,15 +117,8 @@ public final class CreditReservation implements ProducerCredits {
         this.registry = registry;
         this.producer = producer;
         this.listener = listener;
-        this.probe = probe(exchange, routingKey);
+        this.probe = RouteProbe.of(exchange, routingKey);
         registry.opened(this);
-    }
-
-    /** Returns an empty message for looking up a route. */
-    public static Message probe(String exchange, String routingKey) {
-        return new Message(
-                ProbeFormat.FORMAT, exchange, routingKey, List.of(), new byte[0], new byte[0], false, 0, Message.NO_TTL,
-                null);
     }
 
     RoutingView host() {
@@ -176,7 +164,7 @@ public final class CreditReservation implements ProducerCredits {
 
     @Override
     public BlockedReason blockedReason() {
-        return request == null || request.blockedBy == null ? null : request.blockedBy.blockedReason();
+        return request == null ? null : request.blockedReason();
     }
 
     @Override
@@ -283,6 +271,11 @@ public final class CreditReservation implements ProducerCredits {
         }
     }
 
+    void onTimedOut(long sinceNanos) {
+        timedOut = true;
+        blockedSinceNanos = sinceNanos;
+    }
+
     public boolean isTimedOut() {
         return timedOut;
     }
@@ -295,11 +288,19 @@ public final class CreditReservation implements ProducerCredits {
 
     // ---- reserved capacity
 
+    private CreditRequest newRequest(int wanted) {
+        return new CreditRequest(this, loop, plan, wanted, bytesEach);
+    }
+
+    /** Takes over the capacity that a request has reserved. */
+    void onReserved(int moreMessages, long moreBytes) {
+        reserved += moreMessages;
+        bytes += moreBytes;
+    }
+
     /** Reserves extra bytes, all or nothing, for a message larger than expected. */
     private boolean reserveMore(long moreBytes) {
-        CreditRequest more = new CreditRequest(0);
-        more.extraBytes = moreBytes;
-        if (more.reserve(loop, null) != null || more.obsolete) {
+        if (!newRequest(0).reserveExtra(moreBytes)) {
             return false;
         }
         bytes += moreBytes;
@@ -329,7 +330,7 @@ public final class CreditReservation implements ProducerCredits {
         }
     }
 
-    private void register() {
+    void register() {
         if (!registered) {
             registered = true;
             for (CapacityAccount account : plan.accounts()) {
@@ -338,7 +339,7 @@ public final class CreditReservation implements ProducerCredits {
         }
     }
 
-    private void unregisterIfEmpty() {
+    void unregisterIfEmpty() {
         if (registered && reserved == 0 && bytes == 0) {
             registered = false;
             for (CapacityAccount account : plan.accounts()) {
@@ -378,7 +379,7 @@ public final class CreditReservation implements ProducerCredits {
         messages -= previous;
         plan = new CreditAccountSet(route, exchange);
         if (previous > 0) {
-            int found = plan.isEmpty() ? previous : new CreditRequest(previous).reserveNow();
+            int found = plan.isEmpty() ? previous : newRequest(previous).reserveNow();
             messages += found;
             notifyRevoked(previous - found);
             checkIdleIfContended();
@@ -425,7 +426,7 @@ public final class CreditReservation implements ProducerCredits {
         } else if (messages == 0) {
             submitRequest(loop.nanoTime());
         } else {
-            int found = max > messages ? new CreditRequest(Math.min(requested, max - messages)).reserveNow() : 0;
+            int found = max > messages ? newRequest(Math.min(requested, max - messages)).reserveNow() : 0;
             if (found > 0) {
                 granted(found);
             } else {
@@ -436,7 +437,7 @@ public final class CreditReservation implements ProducerCredits {
 
     private void submitRequest(long sinceNanos) {
         requestedNanos = sinceNanos;
-        request = new CreditRequest(Math.min(requested, max));
+        request = newRequest(Math.min(requested, max));
         session.admission().submit(request, this, sinceNanos);
     }
 
@@ -452,7 +453,7 @@ public final class CreditReservation implements ProducerCredits {
         tryAcquire();
     }
 
-    private void granted(int count) {
+    void granted(int count) {
         request = null;
         requested = 0;
         messages += count;
@@ -581,207 +582,5 @@ public final class CreditReservation implements ProducerCredits {
     @Override
     public String toString() {
         return "credit of " + producer.description();
-    }
-
-    /** Requests capacity for as many messages as fit, and at least one. */
-    private final class CreditRequest extends AdmissionRequest {
-
-        private final CreditAccountSet requestPlan = plan;
-        private final int wanted;
-        private final long each = bytesEach;
-        /** The number of messages in the current attempt. */
-        private int size = 1;
-        /** Additional bytes for a message that already has a reservation. */
-        private long extraBytes;
-
-        /** Whether a target would reject or drop the message. */
-        private boolean rejected;
-        /** Whether a target no longer needs a reservation, in which case none is kept. */
-        private boolean obsolete;
-        /** The account that lacked capacity in the latest attempt. */
-        private CapacityAccount blockedBy;
-
-        /** @param wanted the number of messages, or 0 to reserve only extra bytes */
-        CreditRequest(int wanted) {
-            super(plan.reservedTargets(), exchanges(plan.reservedExchange()));
-            this.wanted = wanted;
-            if (wanted == 0) {
-                size = 0;
-            }
-        }
-
-        @Override
-        protected CapacityAccount reserve(Loop here, CapacityAccount.Grant pool) {
-            register();
-            if (wanted > 0) {
-                size = grantable(pool);
-            }
-            CapacityAccount full = super.reserve(here, pool);
-            if (full != null && size > 1) {
-                size = 1;
-                full = super.reserve(here, pool);
-            }
-            if (full == null && !isAllNeeded()) {
-                // Limits or policies changed since the plan was created; the recall is still in flight.
-                release(here, pool);
-                obsolete = true;
-            }
-            if (full != null || obsolete) {
-                unregisterIfEmpty();
-            }
-            blockedBy = full;
-            return full;
-        }
-
-        private boolean isAllNeeded() {
-            QueueProxy[] targets = targets();
-            for (int i = 0; i < targets.length; i++) {
-                if (!isReserved(i) || !CreditAccountSet.blocksProducers(targets[i].queue().account())) {
-                    return false;
-                }
-            }
-            return requestPlan.reservedExchange() == null
-                    || CreditAccountSet.blocksProducers(requestPlan.reservedExchange());
-        }
-
-        private int grantable(CapacityAccount.Grant pool) {
-            long max = wanted;
-            for (CapacityAccount account : requestPlan.accounts()) {
-                long accountBytes = requestPlan.bytesIn(account, each, 1);
-                long accountMessages = requestPlan.messagesIn(account, 1);
-                max = Math.min(max, pool != null && pool.belongsTo(account)
-                        ? pool.countFitting(accountBytes, accountMessages)
-                        : account.fairShareOfFree(accountBytes, accountMessages));
-            }
-            return (int) Math.max(1, max);
-        }
-
-        /** Reserves without blocking and returns the number of messages reserved. */
-        int reserveNow() {
-            if (reserve(loop, null) != null) {
-                return 0;
-            }
-            keep();
-            return size;
-        }
-
-        private void keep() {
-            if (rejected && !obsolete) {
-                release(loop, null);
-                unregisterIfEmpty();
-            } else if (!obsolete) {
-                reserved += size;
-                bytes += size * each;
-            }
-        }
-
-        @Override
-        protected void onAdmitted() {
-            keep();
-            granted(size);
-        }
-
-        /** Grants one unreserved credit, so that the producer sends a message and sees its outcome. */
-        @Override
-        protected void onRejected(BrokerError error) {
-            unregisterIfEmpty();
-            granted(1);
-        }
-
-        @Override
-        protected void onBlockTimeout(CapacityAccount account) {
-            timedOut = true;
-            blockedSinceNanos = sinceNanos();
-            onRejected(account.blockTimeoutError());
-        }
-
-        @Override
-        protected void onDropped(int target, CapacityAccount full) {
-            rejected = true;
-        }
-
-        @Override
-        protected QueueProxy[] onDropped(CapacityAccount exchange) {
-            rejected = true;
-            return RoutingResult.EMPTY.targets();
-        }
-
-        @Override
-        protected long bytes(int target) {
-            return size * each + extraBytes;
-        }
-
-        @Override
-        protected long messages(int target) {
-            return size;
-        }
-
-        @Override
-        protected long exchangeBytes(CapacityAccount exchange) {
-            return requestPlan.bytesIn(exchange, size * each + extraBytes, size);
-        }
-
-        @Override
-        public long exchangeMessages(CapacityAccount exchange) {
-            return size;
-        }
-
-        @Override
-        protected boolean isChargedTo(CapacityAccount exchange) {
-            return !rejected;
-        }
-
-        @Override
-        protected long wantedBytes(CapacityAccount account) {
-            return requestPlan.bytesIn(account, each, 1) * wanted;
-        }
-
-        @Override
-        protected long wantedMessages(CapacityAccount account) {
-            return requestPlan.messagesIn(account, wanted);
-        }
-
-        @Override
-        public int publishes() {
-            return 0;
-        }
-
-        @Override
-        public long memoryBytes() {
-            return 0;
-        }
-
-        @Override
-        protected Producer producer() {
-            return null;
-        }
-
-        @Override
-        protected void onBlocked(CapacityAccount account) {}
-
-        @Override
-        protected void onCancelled() {
-            unregisterIfEmpty();
-        }
-    }
-
-    /** The probe has no content; only its exchange and routing key matter. */
-    private enum ProbeFormat implements MessageFormat {
-        FORMAT;
-
-        @Override
-        public Map<String, Object> headers(Message message) {
-            return Map.of();
-        }
-
-        @Override
-        public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
-            return List.of();
-        }
-
-        @Override
-        public String originalExpiration(Message message) {
-            return null;
-        }
     }
 }
