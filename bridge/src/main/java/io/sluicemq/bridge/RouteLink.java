@@ -101,7 +101,7 @@ abstract class RouteLink {
             peer.session().addresses().autoCreateQueue(route.queue(), request(created -> {}));
         } else {
             QueueSpec spec = new QueueSpec(route.queue(), false, false, false, Map.of(QueueSpec.AUTO_CREATED, true));
-            peer.session().declareQueue(spec, request(created -> {}));
+            peer.session().topology().declareQueue(spec, request(created -> {}));
         }
     }
 

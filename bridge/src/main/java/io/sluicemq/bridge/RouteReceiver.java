@@ -118,7 +118,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         } else if (link != null) {
             open();
         } else if (declaration == null && !peer.isForeign()) {
-            peer.session().describeQueue(route.queue(), request(found -> declaration = found));
+            peer.session().topology().describeQueue(route.queue(), request(found -> declaration = found));
         } else if (!attachRequested) {
             attachRequested = true;
             echoNanos = loop.nanoTime();
@@ -171,7 +171,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         } else if (route.linkQueue() != null) {
             peer.operations()
                     .receivePublished(id, route.linkQueue(), this::onReplaced, request(opened -> stream = opened));
-        } else if (!resolveOnly && peer.session().checkPublishAccess("", route.queue()) instanceof BrokerError denied) {
+        } else if (!resolveOnly && peer.session().producers().checkPublishAccess("", route.queue()) instanceof BrokerError denied) {
             fail(Amqp10Error.of(denied).toCondition());
         } else if (sources == null && !resolveOnly && !queueExists()) {
             createQueue(remote);

@@ -85,7 +85,7 @@ class LargeQueueListingIT {
         int to = Math.min(QUEUES, from + 1000);
         for (int i = from; i < to; i++) {
             boolean isLast = i == to - 1;
-            client.declareQueue(
+            client.topology().declareQueue(
                     new QueueSpec(String.format("q%06d", i), false, false, false, Map.of()),
                     callback(end, status -> {
                         if (isLast && to == QUEUES) {

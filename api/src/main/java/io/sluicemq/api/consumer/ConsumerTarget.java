@@ -2,7 +2,7 @@ package io.sluicemq.api.consumer;
 
 import org.jspecify.annotations.Nullable;
 
-/** Receives a consumer's deliveries on the client's event loop, after {@code BrokerSession.subscribe} has completed. */
+/** Receives a consumer's deliveries on the client's event loop, after {@code ConsumerOperations.subscribe} has completed. */
 public interface ConsumerTarget {
 
     /**

@@ -93,7 +93,7 @@ public interface Delivery {
     /** Returns whether the delivery is pre-settled, in which case {@link #settle} must not be called. */
     boolean settled();
 
-    /** Returns the number of ready messages left after {@code BrokerSession.get}; 0 for a delivery to a consumer. */
+    /** Returns the number of ready messages left after {@code ConsumerOperations.get}; 0 for a delivery to a consumer. */
     long remaining();
 
     /** Returns the bytes counted against the consumer's window. */
@@ -105,7 +105,7 @@ public interface Delivery {
     }
 
     /**
-     * Returns a constraint that allows only this message, with which {@code BrokerSession.get} takes a browsed message
+     * Returns a constraint that allows only this message, with which {@code ConsumerOperations.get} takes a browsed message
      * from its queue. The constraint does not retain the message. Returns null if there is no queue.
      */
     default @Nullable DeliveryConstraint sameMessage() {

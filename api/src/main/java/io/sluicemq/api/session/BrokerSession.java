@@ -8,6 +8,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -23,11 +24,20 @@ import org.jspecify.annotations.Nullable;
  * describe) need no permission.
  */
 @LoopOwned
-public interface BrokerSession extends TopologyOperations, ProducerOperations, ConsumerOperations {
+public interface BrokerSession {
 
     Loop loop();
 
     String virtualHost();
+
+    TopologyOperations topology();
+
+    /** Returns the operations on topics, subscriptions and auto-created queues. */
+    AddressOperations addresses();
+
+    ProducerOperations producers();
+
+    ConsumerOperations consumers();
 
     /**
      * Claims exclusive use of a client ID for a session that connected without one. Fails with
@@ -78,7 +88,7 @@ public interface BrokerSession extends TopologyOperations, ProducerOperations, C
      */
     interface Transaction {
 
-        /** Adds a message to publish at commit. Returns the same values as {@link BrokerSession#publish}. */
+        /** Adds a message to publish at commit. Returns the same values as {@link ProducerOperations#publish}. */
         int publish(Message message);
 
         /**

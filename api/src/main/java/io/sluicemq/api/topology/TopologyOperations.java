@@ -16,9 +16,6 @@ public interface TopologyOperations {
     /** Name prefix of temporary topics. The names are unguessable, so any client that knows one may use it. */
     String TEMPORARY_TOPIC_PREFIX = "temporary-topic-";
 
-    /** Returns the operations on topics, subscriptions and auto-created queues. */
-    AddressOperations addresses();
-
     /** Declares an exchange, or checks that the existing one is equivalent. */
     void declareExchange(ExchangeSpec spec, Callback<@Nullable Void> callback);
 

@@ -75,7 +75,7 @@ public final class SessionAddressOperations implements AddressOperations {
 
     @Override
     public void createTemporaryQueue(Callback<String> callback) {
-        session.declareQueue(
+        session.topology().declareQueue(
                 new QueueSpec("", false, true, false, WITH_PRIORITIES),
                 Callback.of(status -> callback.onSuccess(status.name()), callback::onFailure));
     }
@@ -89,7 +89,7 @@ public final class SessionAddressOperations implements AddressOperations {
     public void createTemporaryTopic(String id, Callback<String> callback) {
         String name = temporaryTopicName(id);
         temporaryTopics.add(name); // first, because the session may close before the response
-        session.declareExchange(
+        session.topology().declareExchange(
                 new TopologyOperations.ExchangeSpec(name, "fanout", false, false, false, Map.of()),
                 Callback.of(declared -> callback.onSuccess(name), error -> {
                     temporaryTopics.remove(name);
@@ -107,9 +107,9 @@ public final class SessionAddressOperations implements AddressOperations {
             }
         };
         if (temporaryTopics.remove(name)) {
-            session.deleteExchange(name, false, Callback.of(callback::onSuccess, failed));
+            session.topology().deleteExchange(name, false, Callback.of(callback::onSuccess, failed));
         } else {
-            session.deleteQueue(name, false, false, Callback.of(count -> callback.onSuccess(null), failed));
+            session.topology().deleteQueue(name, false, false, Callback.of(count -> callback.onSuccess(null), failed));
         }
     }
 
@@ -130,7 +130,7 @@ public final class SessionAddressOperations implements AddressOperations {
         }
         Map<String, Object> arguments = new HashMap<>(given);
         arguments.put(QueueSpec.AUTO_CREATED, true);
-        session.declareQueue(new QueueSpec(name, true, false, false, arguments), Callback.of(
+        session.topology().declareQueue(new QueueSpec(name, true, false, false, arguments), Callback.of(
                 status -> callback.onSuccess(null),
                 error -> {
                     // Another client created the queue first, with different settings.
@@ -153,7 +153,7 @@ public final class SessionAddressOperations implements AddressOperations {
         } else if (found != null && host.table().hasBinding(route.exchange(), queue, route.routingKey())) {
             callback.onSuccess(null);
         } else if (found != null && topic.equals(SubscriptionInfo.of(found.queue().spec().arguments()).topic())) {
-            session.declareBoundQueue(found.queue().spec(), route.exchange(), route.bindingKey(),
+            session.topology().declareBoundQueue(found.queue().spec(), route.exchange(), route.bindingKey(),
                     Callback.of(status -> callback.onSuccess(null), callback::onFailure));
         } else {
             callback.onFailure(host.noQueue(topic + "::" + queue));
@@ -162,7 +162,7 @@ public final class SessionAddressOperations implements AddressOperations {
 
     @Override
     public void openSubscription(QueueSpec queue, String exchange, String bindingKey, Callback<QueueSpec> callback) {
-        Consumer<QueueSpec> declare = spec -> session.declareBoundQueue(
+        Consumer<QueueSpec> declare = spec -> session.topology().declareBoundQueue(
                 spec, exchange, bindingKey,
                 Callback.of(status -> callback.onSuccess(spec), callback::onFailure));
         QueueProxy found = host.table().queue(queue.name());
@@ -182,7 +182,7 @@ public final class SessionAddressOperations implements AddressOperations {
             // The queue may be about to be deleted, and the topic may now map to a different exchange.
             declare.accept(found.queue().spec());
         } else {
-            session.deleteQueue(queue.name(), true, false, Callback.of(count -> declare.accept(queue), error -> {
+            session.topology().deleteQueue(queue.name(), true, false, Callback.of(count -> declare.accept(queue), error -> {
                 if (error instanceof BrokerError.NotFound) {
                     declare.accept(queue);
                 } else {

@@ -12,6 +12,7 @@ import io.sluicemq.api.admin.MoveTarget;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
@@ -161,7 +162,7 @@ final class AdminActions {
 
     /** Rejecting blocked publishes is safe here: the caller never received a confirm for them. */
     private static void end(ServerSession session) {
-        session.admission().rejectBlocked(0);
+        session.producers().admission().rejectBlocked(0);
         session.close(ignoreResult());
     }
 
@@ -177,28 +178,28 @@ final class AdminActions {
 
     CompletableFuture<Void> pause(AdminCaller actor, String virtualHost, String queue, boolean paused) {
         return begin(actor, virtualHost,
-                action -> action.session().pauseQueue(queue, paused, action.then(action::done)));
+                action -> action.session().topology().pauseQueue(queue, paused, action.then(action::done)));
     }
 
     CompletableFuture<Integer> publish(AdminCaller actor, String virtualHost, AdminPublishRequest publication) {
         return begin(actor, virtualHost, action -> {
             Message message = messageFactory.message(publication);
             // Routing applies the alarms to the message. A request fails instead of waiting for them to clear.
-            if (action.session().isResourceAlarmActive()
-                    && action.session().route(message) >= 0
+            if (action.session().producers().isResourceAlarmActive()
+                    && action.session().producers().route(message) >= 0
                     && action.failIfAlarm()) {
                 return;
             }
-            long max = action.session().maxMessageBytes();
+            long max = action.session().producers().maxMessageBytes();
             if (message.body().length > max) {
-                action.session().onMessageTooLarge();
+                action.session().producers().onMessageTooLarge();
                 action.failed(
                         new BrokerError.LimitReached("bytes of a message", actor.user().name(), virtualHost, max));
                 return;
             }
             int[] reached = new int[1];
             Loop.Timer timeout = action.loop().schedule(BLOCK_TIMEOUT_NANOS,
-                    () -> action.session().admission().rejectBlocked(BLOCK_TIMEOUT_NANOS));
+                    () -> action.session().producers().admission().rejectBlocked(BLOCK_TIMEOUT_NANOS));
             Completion stored = new Completion(action.loop()) {
                 @Override
                 protected void complete(BrokerError rejection) {
@@ -210,10 +211,10 @@ final class AdminActions {
                     }
                 }
             };
-            reached[0] = action.session().publish(message, stored, null);
+            reached[0] = action.session().producers().publish(message, stored, null);
             if (reached[0] < 0) {
-                action.failed(reached[0] == BrokerSession.NO_ACCESS
-                        ? action.session().checkPublishAccess(publication.exchange(), publication.routingKey())
+                action.failed(reached[0] == ProducerOperations.NO_ACCESS
+                        ? action.session().producers().checkPublishAccess(publication.exchange(), publication.routingKey())
                         : publishError(publication.exchange(), virtualHost, reached[0]));
             }
             stored.seal();
@@ -221,10 +222,10 @@ final class AdminActions {
     }
 
     private static BrokerError publishError(String exchange, String virtualHost, int reached) {
-        if (reached == BrokerSession.MATCHING_LIMIT) {
+        if (reached == ProducerOperations.MATCHING_LIMIT) {
             return new BrokerError.LimitReached("matching work", exchange, virtualHost, MessageFilter.MAX_COST);
         }
-        return reached == BrokerSession.NO_EXCHANGE
+        return reached == ProducerOperations.NO_EXCHANGE
                 ? new BrokerError.NotFound(BrokerError.Kind.EXCHANGE, exchange, virtualHost)
                 : new BrokerError.NotAllowed(
                         BrokerError.Kind.EXCHANGE, exchange, virtualHost, "cannot publish to an internal exchange");

@@ -36,7 +36,7 @@ final class BrowseOperation implements ConsumerTarget {
         ConsumerSpec spec = new ConsumerSpec(
                 queue, "operator", true, false, false, 0, ConsumerSpec.CreditMode.LIMIT, 0, true, null,
                 Map.of(QueueConsumer.ADMIN_ARGUMENT, true));
-        action.session().subscribe(spec, this, action.then(subscribed -> {
+        action.session().consumers().subscribe(spec, this, action.then(subscribed -> {
             consumer = subscribed;
             consumer.limit(max);
             consumer.drain(action.then(all -> end()));

@@ -422,7 +422,7 @@ public final class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<QueueStatus> declareQueue(AdminCaller actor, String virtualHost, QueueSpec spec) {
         return audited(actor, virtualHost, spec.name(), "declared the queue",
-                actions.runAs(actor, virtualHost, (session, callback) -> session.declareQueue(spec, callback)));
+                actions.runAs(actor, virtualHost, (session, callback) -> session.topology().declareQueue(spec, callback)));
     }
 
     @Override
@@ -430,19 +430,19 @@ public final class EngineAdmin implements BrokerAdmin {
             AdminCaller actor, String virtualHost, String name, boolean ifUnused, boolean ifEmpty) {
         return audited(actor, virtualHost, name, "deleted the queue",
                 actions.runAs(actor, virtualHost,
-                        (session, callback) -> session.deleteQueue(name, ifUnused, ifEmpty, callback)));
+                        (session, callback) -> session.topology().deleteQueue(name, ifUnused, ifEmpty, callback)));
     }
 
     @Override
     public CompletableFuture<Long> purge(AdminCaller actor, String virtualHost, String queue) {
         return audited(actor, virtualHost, queue, "purged the queue",
-                actions.runAs(actor, virtualHost, (session, callback) -> session.purgeQueue(queue, callback)));
+                actions.runAs(actor, virtualHost, (session, callback) -> session.topology().purgeQueue(queue, callback)));
     }
 
     @Override
     public CompletableFuture<Void> declareExchange(AdminCaller actor, String virtualHost, ExchangeSpec spec) {
         return audited(actor, virtualHost, spec.name(), "declared the exchange",
-                actions.runAs(actor, virtualHost, (session, callback) -> session.declareExchange(spec, callback)));
+                actions.runAs(actor, virtualHost, (session, callback) -> session.topology().declareExchange(spec, callback)));
     }
 
     @Override
@@ -450,19 +450,19 @@ public final class EngineAdmin implements BrokerAdmin {
             boolean ifUnused) {
         return audited(actor, virtualHost, name, "deleted the exchange",
                 actions.runAs(actor, virtualHost,
-                        (session, callback) -> session.deleteExchange(name, ifUnused, callback)));
+                        (session, callback) -> session.topology().deleteExchange(name, ifUnused, callback)));
     }
 
     @Override
     public CompletableFuture<Void> bind(AdminCaller actor, String virtualHost, BindingSpec binding) {
         return audited(actor, virtualHost, binding.destination(), "bound to exchange '" + binding.source() + "'",
-                actions.runAs(actor, virtualHost, (session, callback) -> session.bind(binding, callback)));
+                actions.runAs(actor, virtualHost, (session, callback) -> session.topology().bind(binding, callback)));
     }
 
     @Override
     public CompletableFuture<Void> unbind(AdminCaller actor, String virtualHost, BindingSpec binding) {
         return audited(actor, virtualHost, binding.destination(), "unbound from exchange '" + binding.source() + "'",
-                actions.runAs(actor, virtualHost, (session, callback) -> session.unbind(binding, callback)));
+                actions.runAs(actor, virtualHost, (session, callback) -> session.topology().unbind(binding, callback)));
     }
 
     @Override

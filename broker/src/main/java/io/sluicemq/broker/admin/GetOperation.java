@@ -37,7 +37,7 @@ final class GetOperation {
     }
 
     void next() {
-        action.session().get(queue, false, new Callback<>() {
+        action.session().consumers().get(queue, false, new Callback<>() {
             @Override
             public void onSuccess(Delivery delivery) {
                 onDelivery(delivery);

@@ -8,6 +8,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
@@ -65,7 +66,7 @@ final class MoveOperation {
             return;
         }
         // Limit the move to the current depth; messages routed back to this queue would otherwise loop forever.
-        action.session().findQueue(queue, action.then(status -> {
+        action.session().topology().findQueue(queue, action.then(status -> {
             limit = Math.min(limit, status.readyMessages());
             action.loop().schedule(TIMEOUT_NANOS, this::onTimeout);
             take();
@@ -75,7 +76,7 @@ final class MoveOperation {
     /** Fails a blocked commit, leaving its messages in the source queue. */
     private void onTimeout() {
         if (!ended && !action.isDone()) {
-            action.session().admission().rejectBlocked(TIMEOUT_NANOS);
+            action.session().producers().admission().rejectBlocked(TIMEOUT_NANOS);
         }
     }
 
@@ -88,7 +89,7 @@ final class MoveOperation {
             commit();
             return;
         }
-        action.session().get(queue, false, new Callback<>() {
+        action.session().consumers().get(queue, false, new Callback<>() {
             @Override
             public void onSuccess(Delivery delivery) {
                 action.guarded(() -> onDelivery(delivery));
@@ -132,7 +133,7 @@ final class MoveOperation {
             return;
         }
         if (to instanceof MoveTarget.ToExchange(String exchange, String routingKey)) {
-            BrokerError rejection = action.session().checkPublishAccess(exchange, routingKey);
+            BrokerError rejection = action.session().producers().checkPublishAccess(exchange, routingKey);
             if (rejection != null) {
                 end(describe(rejection), rejection);
                 return;
@@ -158,7 +159,7 @@ final class MoveOperation {
         transaction.settle(batch, Delivery.Outcome.ACCEPTED);
         Loop.Timer timeout =
                 action.loop().schedule(BLOCK_TIMEOUT_NANOS,
-                        () -> action.session().admission().rejectBlocked(BLOCK_TIMEOUT_NANOS));
+                        () -> action.session().producers().admission().rejectBlocked(BLOCK_TIMEOUT_NANOS));
         transaction.commit(new Callback<>() {
             @Override
             public void onSuccess(Void result) {
@@ -215,9 +216,9 @@ final class MoveOperation {
             return;
         }
         // This lookup follows the releases to the queue's loop, so the messages are back before the response.
-        action.session().findQueue(queue, new Callback<>() {
+        action.session().topology().findQueue(queue, new Callback<>() {
             @Override
-            public void onSuccess(BrokerSession.QueueStatus status) {
+            public void onSuccess(QueueStatus status) {
                 respond(status.readyMessages());
             }
 

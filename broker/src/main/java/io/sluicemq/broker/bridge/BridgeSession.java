@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -16,25 +17,32 @@ public interface BridgeSession extends BrokerSession, QueueOwner {
 
     VirtualHost host();
 
-    AdmissionController admission();
+    @Override
+    Producers producers();
 
     String user();
 
     /** Returns null if the user may read the queue. */
     BrokerError.AccessRefused checkRead(String queue);
 
-    /** Authorizes and routes a message; returns the same values as {@link BrokerSession#publish}. */
-    int route(Message message);
+    /** The steps of a publish, which a bridge runs separately. */
+    interface Producers extends ProducerOperations {
 
-    /** Returns the result of the last {@link #route}. */
-    RoutingResult lastRoute();
+        AdmissionController admission();
 
-    /** Publishes an authorized message; {@code multicast} is the account of its topic or exchange, or null. */
-    void publishRouted(
-            Message message,
-            RoutingResult route,
-            CapacityAccount multicast,
-            Completion completion,
-            Producer producer,
-            boolean onCredit);
+        /** Authorizes and routes a message; returns the same values as {@link ProducerOperations#publish}. */
+        int route(Message message);
+
+        /** Returns the result of the last {@link #route}. */
+        RoutingResult lastRoute();
+
+        /** Publishes an authorized message; {@code multicast} is the account of its topic or exchange, or null. */
+        void publishRouted(
+                Message message,
+                RoutingResult route,
+                CapacityAccount multicast,
+                Completion completion,
+                Producer producer,
+                boolean onCredit);
+    }
 }

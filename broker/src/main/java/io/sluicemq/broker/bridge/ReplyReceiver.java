@@ -44,7 +44,7 @@ record ReplyReceiver(BridgeSession session) implements InboundStream {
                 }
             }
         };
-        if (session.publish(message, enqueued, producer) <= 0) {
+        if (session.producers().publish(message, enqueued, producer) <= 0) {
             countDrop();
         }
         enqueued.seal();
@@ -52,8 +52,8 @@ record ReplyReceiver(BridgeSession session) implements InboundStream {
 
     private boolean exceedsParkingLimit(Message message, Producer producer) {
         return producer.parkedBytes() > MAX_PARKED_BYTES
-                && session.route(message) > 0
-                && session.admission().mustFollow(producer, session.lastRoute().targets());
+                && session.producers().route(message) > 0
+                && session.producers().admission().mustFollow(producer, session.producers().lastRoute().targets());
     }
 
     private void countDrop() {

@@ -7,7 +7,7 @@ import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.InboundStream;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
@@ -168,7 +168,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         }
         List<String> allowed = message.extraKeys().stream()
                 .filter(key -> topics.allowsExtraKey(message.exchange(), key))
-                .filter(key -> session.checkPublishAccess(message.exchange(), key) == null)
+                .filter(key -> session.producers().checkPublishAccess(message.exchange(), key) == null)
                 .toList();
         return message.forwarded(message.path(), message.deaths(), allowed);
     }
@@ -225,7 +225,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         // Use a separate task: the caller may be a callback of the admission controller.
         loop.execute(() -> {
             if (admitting != null) {
-                session.admission().cancel(admitting.producer);
+                session.producers().admission().cancel(admitting.producer);
             }
         });
     }
@@ -267,7 +267,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         }
 
         private BrokerError routeToQueue() {
-            BrokerError denied = session.checkPublishAccess("", queue);
+            BrokerError denied = session.producers().checkPublishAccess("", queue);
             QueueProxy found = host.table().queue(queue);
             if (denied != null || found == null) {
                 return denied != null ? denied : host.noQueue(queue);
@@ -278,18 +278,18 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
 
         private BrokerError routeByExchange() {
             boolean included = topics != null && topics.includes(message.exchange(), message.routingKey());
-            int result = included ? session.route(message) : BrokerSession.NO_ACCESS;
-            if (result >= 0 || result == BrokerSession.NO_EXCHANGE) {
+            int result = included ? session.producers().route(message) : ProducerOperations.NO_ACCESS;
+            if (result >= 0 || result == ProducerOperations.NO_EXCHANGE) {
                 // Another product sends this node's own messages back to it.
                 boolean echo = message.path().contains(host.nodeId());
-                route = result > 0 && !echo ? session.lastRoute() : RoutingResult.EMPTY;
+                route = result > 0 && !echo ? session.producers().lastRoute() : RoutingResult.EMPTY;
                 return null;
             }
             String exchange = message.exchange();
-            if (result == BrokerSession.MATCHING_LIMIT) {
+            if (result == ProducerOperations.MATCHING_LIMIT) {
                 return new BrokerError.InvalidArgument(
                         BrokerError.Kind.EXCHANGE, exchange, host.name(), "message",
-                        BrokerSession.MATCHING_LIMIT_REASON);
+                        ProducerOperations.MATCHING_LIMIT_REASON);
             }
             return new BrokerError.AccessRefused(session.user(), BrokerError.Kind.EXCHANGE, exchange, host.name(),
                     "write access to exchange '" + exchange + "' refused for user '" + session.user() + "'");
@@ -344,7 +344,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             CapacityAccount multicast =
                     queue == null ? host.multicastAccount(message.exchange(), message.routingKey()) : null;
             RoutingResult matching = queue != null && route.isSelective() ? route.forMessage(message, "") : route;
-            session.publishRouted(message, matching, multicast, this, producer, onCredit);
+            session.producers().publishRouted(message, matching, multicast, this, producer, onCredit);
             seal();
         }
 

@@ -8,8 +8,10 @@ import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -98,7 +100,7 @@ final class Authorizer {
     }
 
     private static boolean isTemporaryTopic(ExchangeSpec exchange) {
-        return exchange.name().startsWith(BrokerSession.TEMPORARY_TOPIC_PREFIX) && !exchange.durable();
+        return exchange.name().startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX) && !exchange.durable();
     }
 
     /** Makes the session the owner of a new temporary topic, unless the returned callback reports a failure. */
@@ -239,17 +241,17 @@ final class Authorizer {
             return key == null
                     ? granted.allowsAllMatching(Permission.WRITE, ALL_NAMES)
                     : granted.allows(Permission.WRITE, key) || key.startsWith(QueueSpec.GENERATED_NAME_PREFIX)
-                            || key.startsWith(BrokerSession.ReplyAddress.PREFIX);
+                            || key.startsWith(ReplyAddress.PREFIX);
         }
         return granted.allows(Permission.WRITE, exchange)
-                || exchange.startsWith(BrokerSession.TEMPORARY_TOPIC_PREFIX)
+                || exchange.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)
                 || exchange.equals(TOPIC_EXCHANGE) && key != null && granted.allows(Permission.WRITE, key);
     }
 
     /** @param key the binding key, or null to require permission for all keys */
     private boolean mayReadFrom(String exchange, String key) {
         return permissions().allows(Permission.READ, exchange)
-                || exchange.startsWith(BrokerSession.TEMPORARY_TOPIC_PREFIX)
+                || exchange.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)
                         && (!isClientChosen(exchange) || ownTopics.contains(exchange))
                 || exchange.equals(TOPIC_EXCHANGE) && key != null
                         && permissions().allowsAllMatching(Permission.READ, key);

@@ -35,7 +35,7 @@ final class ConsumerProxy implements ConsumerHandle {
 
     /** Cancels the consumer if its user lost read permission. Always returns null. */
     Void accessChanged() {
-        BrokerError.AccessRefused rejection = session.hasConsumer(this) ? session.checkRead(spec().queue()) : null;
+        BrokerError.AccessRefused rejection = session.consumers().hasConsumer(this) ? session.checkRead(spec().queue()) : null;
         if (rejection != null) {
             revoke(rejection.reason());
         }
@@ -43,7 +43,7 @@ final class ConsumerProxy implements ConsumerHandle {
     }
 
     private void revoke(String reason) {
-        session.removeConsumer(this);
+        session.consumers().removeConsumer(this);
         proxy.run(session.loop(), () -> {
             if (proxy.queue().revoke(consumer)) {
                 consumer.send(proxy.queue().loop(), () -> target.onAccessRevoked(reason));
@@ -53,7 +53,7 @@ final class ConsumerProxy implements ConsumerHandle {
 
     @Override
     public void cancel(Callback<Void> callback) {
-        session.removeConsumer(this);
+        session.consumers().removeConsumer(this);
         CrossLoopCallback<Void> response = new CrossLoopCallback<>(session.loop(), callback);
         proxy.run(session.loop(), () -> {
             Queue queue = proxy.queue();

@@ -56,7 +56,7 @@ final class DirectReplyAddress implements ReplyAddress {
     /** Call on the loop that owns the address. */
     static void deliver(SessionRegistry registry, Message message) {
         DirectReplyAddress target = registry.replyAddresses.get(message.routingKey());
-        if (target == null || target.session.unwrittenReplyBytes() >= WINDOW_BYTES) {
+        if (target == null || target.session.consumers().unwrittenReplyBytes() >= WINDOW_BYTES) {
             registry.context.counters.droppedReplies++;
             return;
         }
@@ -77,7 +77,7 @@ final class DirectReplyAddress implements ReplyAddress {
 
     private void unwritten(long deltaBytes) {
         unwrittenBytes += deltaBytes;
-        session.unwrittenReplies(deltaBytes);
+        session.consumers().unwrittenReplies(deltaBytes);
     }
 
     @Override
@@ -85,7 +85,7 @@ final class DirectReplyAddress implements ReplyAddress {
         session.loop().assertCurrent();
         if (registry.replyAddresses.remove(name) != null) {
             registry.context.counters.replyAddresses--;
-            session.removeReplyAddress(this);
+            session.consumers().removeReplyAddress(this);
             unwritten(-unwrittenBytes);
         }
     }

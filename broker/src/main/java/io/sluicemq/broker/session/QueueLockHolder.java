@@ -38,12 +38,12 @@ final class QueueLockHolder implements QueueLocks {
         BrokerError error = authorizer.read(name) instanceof BrokerError refused ? refused : reserveEntry();
         if (error != null) {
             callback.onFailure(error);
-        } else if (session.accessibleQueue(name, callback) instanceof QueueProxy proxy) {
+        } else if (session.topology().accessibleQueue(name, callback) instanceof QueueProxy proxy) {
             names.add(name);
             CrossLoopCallback<Void> response = new CrossLoopCallback<>(session.loop(), callback);
             proxy.run(session.loop(), () -> {
                 Queue queue = proxy.queue();
-                if (session.checkLock(queue) instanceof BrokerError locked) {
+                if (session.topology().checkLock(queue) instanceof BrokerError locked) {
                     response.failed(queue.loop(), locked);
                 } else {
                     queue.lockHolder(this);

@@ -3,7 +3,7 @@ package io.sluicemq.broker.session;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -79,7 +79,7 @@ final class RouteCache {
     int find(RoutingTable<QueueProxy> table, Message message, Authorizer authorizer) {
         boolean plain = message.extraKeys().isEmpty() && message.hiddenKeys().isEmpty();
         if (!plain && message.exceedsKeyLimit()) {
-            return BrokerSession.MATCHING_LIMIT;
+            return ProducerOperations.MATCHING_LIMIT;
         }
         Entry entry = plain ? entry(message.exchange(), message.routingKey()) : null;
         boolean cached = entry != null
@@ -90,7 +90,7 @@ final class RouteCache {
             VirtualHostPermissions permissions = authorizer.permissions();
             if (!cached || entry.allowedBy != permissions) {
                 if (!authorizer.mayPublish(message)) {
-                    return BrokerSession.NO_ACCESS;
+                    return ProducerOperations.NO_ACCESS;
                 }
                 if (cached) {
                     entry.allowedBy = permissions;
@@ -103,10 +103,10 @@ final class RouteCache {
         }
         Exchange<QueueProxy> exchange = table.exchange(message.exchange());
         if (exchange == null) {
-            return BrokerSession.NO_EXCHANGE;
+            return ProducerOperations.NO_EXCHANGE;
         }
         if (exchange.isInternal()) {
-            return BrokerSession.INTERNAL_EXCHANGE;
+            return ProducerOperations.INTERNAL_EXCHANGE;
         }
         Object stamp = plain ? table.routeStamp(exchange) : null;
         if (cached && stamp != null && entry.stamp == stamp) {
@@ -119,7 +119,7 @@ final class RouteCache {
             table.route(exchange, message.routingKey(), otherKeys(message), scratch.of(message), routes);
             route = RoutingResult.of(routes);
         } catch (MatchingLimitException e) {
-            return BrokerSession.MATCHING_LIMIT;
+            return ProducerOperations.MATCHING_LIMIT;
         } finally {
             scratch.of(null); // do not retain the message
             onWork.accept(routes.work());

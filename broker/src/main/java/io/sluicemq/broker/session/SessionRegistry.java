@@ -58,20 +58,20 @@ public final class SessionRegistry {
     private void addMemoryHolders(LargestHolders largest) {
         for (ServerSession session : sessions) {
             largest.add(
-                    session.virtualHost(), session.alarm().bufferedBytes(), () -> "connection " + session,
+                    session.virtualHost(), session.producers().alarm().bufferedBytes(), () -> "connection " + session,
                     () -> "incomplete or blocked input");
-            addTransactions(largest, session, session.transactions().memoryBytes());
+            addTransactions(largest, session, session.producers().transactions().memoryBytes());
         }
     }
 
     private void addDiskHolders(LargestHolders largest) {
-        sessions.forEach(session -> addTransactions(largest, session, session.transactions().journalBytes()));
+        sessions.forEach(session -> addTransactions(largest, session, session.producers().transactions().journalBytes()));
     }
 
     private static void addTransactions(LargestHolders largest, ServerSession session, long bytes) {
         largest.add(
                 session.virtualHost(), bytes, () -> "transactions of connection " + session,
-                () -> session.transactions().count() + " uncommitted");
+                () -> session.producers().transactions().count() + " uncommitted");
     }
 
     /** The estimated bytes of the connections on all loops. */
@@ -153,13 +153,13 @@ public final class SessionRegistry {
         session.onOpened();
         callback.onSuccess(session);
         budget.onOpened();
-        session.alarm().refresh();
+        session.producers().alarm().refresh();
         session.accessChanged(); // permissions may have changed while the client ID was acquired
     }
 
     private void refreshAlarms() {
         for (ServerSession session : sessions.toArray(ServerSession[]::new)) {
-            session.alarm().refresh();
+            session.producers().alarm().refresh();
         }
         credits.resourcesRecovered();
     }

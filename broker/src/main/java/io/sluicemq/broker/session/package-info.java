@@ -1,6 +1,6 @@
 /**
- * The broker's side of a client connection. {@code ServerSession} authorizes each request and sends it to the loop that
- * owns its target: declarations to the virtual host, consumer requests to the queue, and publishes
- * ({@code PublishHandler}) through admission control and the journal to their queues.
+ * The broker's side of a client connection. {@code ServerSession} has its life cycle. Its parts authorize each request
+ * and send it to the loop that owns its target: {@code SessionTopology} to the virtual host, {@code SessionConsumers} to
+ * the queue, and {@code SessionProducers} through admission control and the journal to the queues.
  */
 package io.sluicemq.broker.session;

@@ -13,8 +13,9 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.capacity.AddressState;
@@ -72,7 +73,7 @@ class AddressModelTest {
     }
 
     private void bind(String queue, String exchange, String key, Map<String, Object> arguments) {
-        client.<QueueStatus>asks(reply -> client.client.declareBoundQueue(
+        client.<QueueStatus>asks(reply -> client.client.topology().declareBoundQueue(
                 new QueueSpec(queue, true, false, false, arguments), exchange, key, reply)).result();
     }
 
@@ -93,7 +94,7 @@ class AddressModelTest {
     }
 
     private void purge(String queue) {
-        client.<Long>asks(reply -> client.client.purgeQueue(queue, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().purgeQueue(queue, reply)).result();
     }
 
     private CapacityAccount account(String exchange, String key) {
@@ -186,8 +187,8 @@ class AddressModelTest {
         publish("ticks.a", 5).result();
         assertThat(List.of("wider", "mixed")).map(client::depth).containsExactly(5L, 5L);
 
-        client.<Void>asks(reply -> client.client.unbind(
-                new BrokerSession.BindingSpec(TOPICS, "mixed", false, "orders", Map.of()), reply)).result();
+        client.<Void>asks(reply -> client.client.topology().unbind(
+                new BindingSpec(TOPICS, "mixed", false, "orders", Map.of()), reply)).result();
         assertThat(client.depth("mixed")).isEqualTo(2);
     }
 
@@ -204,7 +205,7 @@ class AddressModelTest {
     void shouldRecreateADeletedDeadLetterQueue() {
         start(deadLetters(1, "DLQ"));
         client.declaresDurable("q", Map.of());
-        client.<Long>asks(reply -> client.client.deleteQueue("DLQ", false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("DLQ", false, false, reply)).result();
         assertThat(deliveryAttempts("q")).isOne();
         use(broker.crashAndReopen());
         assertThat(client.depth("DLQ")).isOne();
@@ -256,7 +257,7 @@ class AddressModelTest {
         bind("a", "#");
         client.does(() -> {
             for (int i = 0; i < TopicAccountRegistry.MAX_ACCOUNTS; i++) {
-                client.client.publish(message(TOPICS, "t." + i, ""), null);
+                client.client.producers().publish(message(TOPICS, "t." + i, ""), null);
             }
         });
         assertThat(account(TOPICS, "t.more").name()).isEqualTo("t.*");
@@ -272,8 +273,8 @@ class AddressModelTest {
         "events, events, true", "events, events, false"})
     void shouldRebuildAccountsInRecovery(String exchange, String match, boolean crash) {
         start(limit(match, DROP, 10));
-        client.<Void>asks(reply -> client.client.declareExchange(
-                new BrokerSession.ExchangeSpec("events", "topic", true, false, false, Map.of()), reply)).result();
+        client.<Void>asks(reply -> client.client.topology().declareExchange(
+                new ExchangeSpec("events", "topic", true, false, false, Map.of()), reply)).result();
         bind("a", exchange, "#", Map.of());
         bind("b", exchange, "#", Map.of());
         Message scheduled = persistent(exchange, "audit", "scheduled");

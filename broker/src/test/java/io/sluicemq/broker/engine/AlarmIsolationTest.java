@@ -42,7 +42,7 @@ class AlarmIsolationTest {
         for (int round = 0; round < 2_000 && !isBlocked(client); round++) {
             client.does(() -> {
                 for (int i = 0; i < batch && !isBlocked(client); i++) {
-                    client.client.publish(messages.get(), null);
+                    client.client.producers().publish(messages.get(), null);
                 }
             });
             broker.advanceMillis(20);
@@ -83,7 +83,7 @@ class AlarmIsolationTest {
 
         TestCreditLink late = new TestCreditLink(broker.connect(1), "", "q");
         assertThat(late.asks(5, 100)).isZero();
-        producer.<Long>asks(reply -> producer.client.purgeQueue("q", reply)).result();
+        producer.<Long>asks(reply -> producer.client.topology().purgeQueue("q", reply)).result();
         assertThat(isBlocked(producer)).isFalse();
         assertThat(late.granted).isEqualTo(5);
     }
@@ -93,24 +93,24 @@ class AlarmIsolationTest {
         scheduleUntilBlocked(producer, "q");
         TestClient second = broker.connect(1);
         scheduleUntilBlocked(second, "own");
-        second.<Long>asks(reply -> second.client.purgeQueue("own", reply)).result();
+        second.<Long>asks(reply -> second.client.topology().purgeQueue("own", reply)).result();
         broker.advanceMillis(20);
         assertThat(isBlocked(second)).isFalse();
 
         scheduleUntilBlocked(second, "own");
-        second.<Long>asks(reply -> second.client.deleteQueue("own", false, false, reply)).result();
+        second.<Long>asks(reply -> second.client.topology().deleteQueue("own", false, false, reply)).result();
         assertThat(isBlocked(second)).isFalse();
         assertThat(isBlocked(producer)).isTrue();
     }
 
     @Test
     void shouldBlockAConnectionThatBuffersAndAllProducersAboveTheReserve() {
-        producer.does(() -> producer.client.addBufferedBytes(BUDGET * 85L / 100));
+        producer.does(() -> producer.client.producers().addBufferedBytes(BUDGET * 85L / 100));
         assertOnlyTheProducerIsBlocked();
 
-        producer.does(() -> producer.client.addBufferedBytes(BUDGET / 4));
+        producer.does(() -> producer.client.producers().addBufferedBytes(BUDGET / 4));
         assertThat(isBlocked(bystander)).isTrue();
-        producer.does(() -> producer.client.addBufferedBytes(-BUDGET / 4));
+        producer.does(() -> producer.client.producers().addBufferedBytes(-BUDGET / 4));
         assertThat(isBlocked(bystander)).isFalse();
     }
 
@@ -125,7 +125,7 @@ class AlarmIsolationTest {
         bystander.consumes("own", 0);
         bystander.publishes(message("", "own", "x".repeat(10_240)));
         assertThat(holders()).isEmpty();
-        producer.does(() -> producer.client.addBufferedBytes(BUDGET + 1));
+        producer.does(() -> producer.client.producers().addBufferedBytes(BUDGET + 1));
         assertThat(holders()).containsExactly(
                 "connection test (2 MiB, incomplete or blocked input)",
                 "queue 'own' in vhost '/' (10 KiB, 0 ready, 0 scheduled, 1 unacknowledged, consumers: 1,"
@@ -163,7 +163,7 @@ class AlarmIsolationTest {
     void shouldUnblockAFormerProducerThatPublishesElsewhere() {
         bystander.publishes(message("", "q", "m"));
         scheduleUntilBlocked(producer, "q");
-        bystander.does(() -> bystander.client.checkResourceAlarm("", "own"));
+        bystander.does(() -> bystander.client.producers().checkResourceAlarm("", "own"));
         assertThat(isBlocked(bystander)).isFalse();
     }
 
@@ -185,7 +185,7 @@ class AlarmIsolationTest {
                 "source", Map.of("x-max-length", 1, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
         publishUntilBlocked(source, 5, () -> message("", "source", "x".repeat(4_000)));
         assertOnlyTheProducerIsBlocked();
-        source.<Long>asks(reply -> source.client.purgeQueue("dead", reply)).result();
+        source.<Long>asks(reply -> source.client.topology().purgeQueue("dead", reply)).result();
         assertThat(isBlocked(source)).isFalse();
     }
 

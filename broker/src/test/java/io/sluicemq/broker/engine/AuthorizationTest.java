@@ -9,6 +9,7 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
@@ -76,17 +77,17 @@ class AuthorizationTest {
     }
 
     private RecordingCallback<QueueStatus> declare(String name, Map<String, Object> arguments) {
-        return client.asks(reply -> client.client.declareQueue(
+        return client.asks(reply -> client.client.topology().declareQueue(
                 new QueueSpec(name, false, false, false, arguments), reply));
     }
 
     private RecordingCallback<Void> declareExchange(String name, Map<String, Object> arguments) {
-        return client.asks(reply -> client.client.declareExchange(
+        return client.asks(reply -> client.client.topology().declareExchange(
                 new ExchangeSpec(name, "fanout", false, false, false, arguments), reply));
     }
 
     private RecordingCallback<Void> bind(String exchange, String queue, String key) {
-        return client.asks(reply -> client.client.bind(
+        return client.asks(reply -> client.client.topology().bind(
                 new BindingSpec(exchange, queue, false, key, Map.of()), reply));
     }
 
@@ -97,22 +98,22 @@ class AuthorizationTest {
         assertRefused(declare("new", Map.of()), Permission.CONFIGURE, "new");
         assertRefused(declare("q", Map.of()), Permission.CONFIGURE, "q");
         assertRefused(declareExchange("x", Map.of()), Permission.CONFIGURE, "x");
-        assertRefused(client.<Void>asks(reply -> client.client.deleteExchange("x", false, reply)), Permission.CONFIGURE,
+        assertRefused(client.<Void>asks(reply -> client.client.topology().deleteExchange("x", false, reply)), Permission.CONFIGURE,
                 "x");
-        assertRefused(client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)),
+        assertRefused(client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)),
                 Permission.CONFIGURE, "q");
         may(Set.of("new", "x", "q"), Set.of(), Set.of());
         declare("new", Map.of()).result();
         declareExchange("x", Map.of()).result();
-        client.<Void>asks(reply -> client.client.deleteExchange("x", false, reply)).result();
-        client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)).result();
+        client.<Void>asks(reply -> client.client.topology().deleteExchange("x", false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result();
         assertThat(broker.counters().refusedAccesses()).isEqualTo(5);
     }
 
     @Test
     void shouldNeedNoPermissionForLookups() {
-        client.<QueueStatus>asks(reply -> client.client.findQueue("q", reply)).result();
-        client.<Void>asks(reply -> client.client.findExchange("amq.topic", reply)).result();
+        client.<QueueStatus>asks(reply -> client.client.topology().findQueue("q", reply)).result();
+        client.<Void>asks(reply -> client.client.topology().findExchange("amq.topic", reply)).result();
     }
 
     @Test
@@ -161,7 +162,7 @@ class AuthorizationTest {
         may(Set.of(), Set.of("q"), Set.of("amq.fanout"));
         bind("amq.fanout", "q", "").result();
         may(Set.of(), Set.of("q"), Set.of());
-        assertRefused(client.<Void>asks(reply -> client.client.unbind(
+        assertRefused(client.<Void>asks(reply -> client.client.topology().unbind(
                 new BindingSpec("amq.fanout", "q", false, "", Map.of()), reply)), Permission.READ, "amq.fanout");
     }
 
@@ -172,7 +173,7 @@ class AuthorizationTest {
         bind("amq.topic", "q", "stocks").result();
         assertRefused(bind("amq.topic", "q", "bonds"), Permission.READ, "amq.topic");
         assertThat(publish("amq.topic", "stocks")).isOne();
-        assertThat(publish("amq.topic", "bonds")).isEqualTo(BrokerSession.NO_ACCESS);
+        assertThat(publish("amq.topic", "bonds")).isEqualTo(ProducerOperations.NO_ACCESS);
         may(Set.of(), Set.of("q", "amq.topic"), Set.of("amq.topic"));
         bind("amq.topic", "q", "bonds").result();
         assertThat(publish("amq.topic", "bonds")).isOne();
@@ -187,22 +188,22 @@ class AuthorizationTest {
     @Test
     void shouldNeedWriteOnTheExchange() {
         admin.binds("amq.fanout", "q");
-        assertThat(publish("amq.fanout", "")).isEqualTo(BrokerSession.NO_ACCESS);
+        assertThat(publish("amq.fanout", "")).isEqualTo(ProducerOperations.NO_ACCESS);
         may(Set.of(), Set.of("amq.fanout"), Set.of());
         assertThat(publish("amq.fanout", "")).isOne();
         may(Set.of(), Set.of("q"), Set.of());
-        assertThat(publish("amq.fanout", "")).isEqualTo(BrokerSession.NO_ACCESS);
+        assertThat(publish("amq.fanout", "")).isEqualTo(ProducerOperations.NO_ACCESS);
     }
 
     @Test
     void shouldNeedWriteOnTheAddressInTheDefaultExchange() {
         may(Set.of(), Set.of("q"), Set.of());
         assertThat(publish("", "q")).isOne();
-        assertThat(publish("", "other")).isEqualTo(BrokerSession.NO_ACCESS);
+        assertThat(publish("", "other")).isEqualTo(ProducerOperations.NO_ACCESS);
         assertThat(publish("", "q")).isOne();
         may(Set.of(), Set.of(), Set.of());
-        assertThat(publish("", "q")).isEqualTo(BrokerSession.NO_ACCESS);
-        client.does(() -> assertThat(client.client.checkPublishAccess("", "q"))
+        assertThat(publish("", "q")).isEqualTo(ProducerOperations.NO_ACCESS);
+        client.does(() -> assertThat(client.client.producers().checkPublishAccess("", "q"))
                 .isInstanceOf(BrokerError.AccessRefused.class));
         assertThat(admin.depth("q")).isEqualTo(2);
     }
@@ -213,10 +214,10 @@ class AuthorizationTest {
         Message copied = new Message(
                 TestBroker.TestFormat.INSTANCE, "", "q", List.of("other"), new byte[0], new byte[0], false, 0,
                 Message.NO_TTL, null);
-        assertThat(client.publishes(copied)).isEqualTo(BrokerSession.NO_ACCESS);
+        assertThat(client.publishes(copied)).isEqualTo(ProducerOperations.NO_ACCESS);
         Message hidden = TestBroker.message("", "q", "text");
         hidden.hiddenKeys(List.of("other"));
-        assertThat(client.publishes(hidden)).isEqualTo(BrokerSession.NO_ACCESS);
+        assertThat(client.publishes(hidden)).isEqualTo(ProducerOperations.NO_ACCESS);
         assertThat(admin.depth("q")).isZero();
     }
 
@@ -228,37 +229,37 @@ class AuthorizationTest {
             reached[0] = transaction.publish(TestBroker.message("", "q", "text"));
             transaction.rollback();
         });
-        assertThat(reached[0]).isEqualTo(BrokerSession.NO_ACCESS);
+        assertThat(reached[0]).isEqualTo(ProducerOperations.NO_ACCESS);
     }
 
     // ---- read
 
     @Test
     void shouldNeedReadToConsumeGetAndPurge() {
-        assertRefused(client.<Delivery>asks(reply -> client.client.get("q", true, reply)), Permission.READ, "q");
-        assertRefused(client.<Long>asks(reply -> client.client.purgeQueue("q", reply)), Permission.READ, "q");
+        assertRefused(client.<Delivery>asks(reply -> client.client.consumers().get("q", true, reply)), Permission.READ, "q");
+        assertRefused(client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)), Permission.READ, "q");
         var consumer = new TestConsumer(client);
         var spec = new io.sluicemq.api.consumer.ConsumerSpec("q", "tag", true, false, false, 0, false, 0, Map.of());
         assertRefused(
-                client.<io.sluicemq.api.consumer.ConsumerHandle>asks(reply -> client.client.subscribe(spec, consumer, reply)),
+                client.<io.sluicemq.api.consumer.ConsumerHandle>asks(reply -> client.client.consumers().subscribe(spec, consumer, reply)),
                 Permission.READ, "q");
         may(Set.of(), Set.of(), Set.of("q"));
         assertThat(client.gets("q")).isNull();
-        client.<Long>asks(reply -> client.client.purgeQueue("q", reply)).result();
+        client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)).result();
         client.consumes("q", 1);
     }
 
     /** Unlike in RabbitMQ, a connection has full access to its exclusive server-named queue. */
     @Test
     void shouldLetAConnectionUseTheQueueThatWasNamedForIt() {
-        RecordingCallback<QueueStatus> answer = client.asks(reply -> client.client.declareQueue(
+        RecordingCallback<QueueStatus> answer = client.asks(reply -> client.client.topology().declareQueue(
                 new QueueSpec("", false, true, false, Map.of()), reply));
         String name = answer.result().name();
         assertThat(publish("", name)).as("the queue name is unguessable").isOne();
         client.consumes(name, 1);
         may(Set.of(), Set.of(), Set.of("amq.fanout"));
         bind("amq.fanout", name, "").result();
-        client.<Long>asks(reply -> client.client.deleteQueue(name, false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue(name, false, false, reply)).result();
         assertRefused(declare("", Map.of()), Permission.CONFIGURE, "amq.gen-");
     }
 
@@ -282,26 +283,26 @@ class AuthorizationTest {
         bind(own, queue, "").result();
         assertRefused(bind(foreign, queue, ""), Permission.READ, foreign);
         assertRefused(
-                client.<Void>asks(reply -> client.client.deleteExchange(foreign, false, reply)),
+                client.<Void>asks(reply -> client.client.topology().deleteExchange(foreign, false, reply)),
                 Permission.CONFIGURE, foreign);
     }
 
     private RecordingCallback<QueueStatus> declareExclusive(String name) {
         return client
-                .asks(reply -> client.client.declareQueue(new QueueSpec(name, false, true, false, Map.of()), reply));
+                .asks(reply -> client.client.topology().declareQueue(new QueueSpec(name, false, true, false, Map.of()), reply));
     }
 
     @Test
     void shouldNeedNoMoreThanReadForASubscription() {
         QueueSpec subscription = new QueueSpec(
                 "subscription", false, false, false, Map.of(QueueSpec.SUBSCRIPTION_TOPIC, "stocks"));
-        assertRefused(client.<QueueStatus>asks(reply -> client.client.declareBoundQueue(
+        assertRefused(client.<QueueStatus>asks(reply -> client.client.topology().declareBoundQueue(
                 subscription, "amq.topic", "stocks", reply)), Permission.READ, "amq.topic");
         may(Set.of(), Set.of(), Set.of("stocks"));
-        client.<QueueStatus>asks(reply -> client.client.declareBoundQueue(
+        client.<QueueStatus>asks(reply -> client.client.topology().declareBoundQueue(
                 subscription, "amq.topic", "stocks", reply)).result();
         client.consumes("subscription", 1);
-        client.<Long>asks(reply -> client.client.deleteQueue("subscription", false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("subscription", false, false, reply)).result();
     }
 
     // ---- changes
@@ -325,7 +326,7 @@ class AuthorizationTest {
     void shouldCloseSessionsThatLoseVirtualHostAccess() {
         client.mayBeClosed = true;
         access.publish(UserAccess.NONE);
-        assertThat(publish("", "q")).isEqualTo(BrokerSession.NO_ACCESS);
+        assertThat(publish("", "q")).isEqualTo(ProducerOperations.NO_ACCESS);
         broker.engine.accessChanged();
         broker.settle();
         assertThat(client.closedFor).isEqualTo("access to vhost '/' refused for user 'ann'");

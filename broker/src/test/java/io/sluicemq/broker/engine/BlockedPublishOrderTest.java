@@ -67,7 +67,7 @@ class BlockedPublishOrderTest {
             for (String each : toAll ? QUEUES : List.of(queue)) {
                 sent.computeIfAbsent(from + each, key -> new ArrayList<>()).add(number);
             }
-            client.loop.execute(() -> client.client.publish(
+            client.loop.execute(() -> client.client.producers().publish(
                     message(toAll ? "amq.fanout" : "", toAll ? "" : queue, from + ":" + number), null,
                     producers.get(from)));
             if (random.nextInt(30) == 0) {

@@ -156,9 +156,9 @@ class BlockingHistoryTest {
 
     @Test
     void shouldRecordAMemoryAlarmWithItsHoldersAndProducers() {
-        producer.does(() -> producer.client.addBufferedBytes(1_800_000));
+        producer.does(() -> producer.client.producers().addBufferedBytes(1_800_000));
         advance(3_000);
-        producer.does(() -> producer.client.addBufferedBytes(-1_800_000));
+        producer.does(() -> producer.client.producers().addBufferedBytes(-1_800_000));
 
         assertThat(episodes(broker)).singleElement().satisfies(episode -> {
             assertThat(episode.subject()).isEqualTo(new Subject("", "alarm", "memory"));

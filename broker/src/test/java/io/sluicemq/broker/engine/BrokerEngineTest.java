@@ -4,11 +4,13 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
@@ -49,10 +51,10 @@ class BrokerEngineTest {
         for (int asking = 0; asking < 2; asking++) {
             TestClient publisher = clients[1 - asking];
             TestClient asker = clients[asking];
-            publisher.loop.run(() -> publisher.client.publish(TestBroker.message("", "q", "m"), null, null));
+            publisher.loop.run(() -> publisher.client.producers().publish(TestBroker.message("", "q", "m"), null, null));
             publisher.loop.runIteration();
-            TestBroker.RecordingCallback<BrokerSession.QueueStatus> answer = new TestBroker.RecordingCallback<>();
-            asker.loop.run(() -> asker.client.findQueue("q", answer));
+            TestBroker.RecordingCallback<QueueStatus> answer = new TestBroker.RecordingCallback<>();
+            asker.loop.run(() -> asker.client.topology().findQueue("q", answer));
             two.settle();
             assertThat(answer.result().readyMessages()).isEqualTo(asking + 1);
         }
@@ -286,11 +288,11 @@ class BrokerEngineTest {
 
     @Test
     void shouldDeleteExclusiveQueuesWithTheirConnectionAndFreeTheName() {
-        RecordingCallback<BrokerSession.QueueStatus> declared = producer.asks(
-                reply -> producer.client.declareQueue(new QueueSpec("q", false, true, false, Map.of()), reply));
+        RecordingCallback<QueueStatus> declared = producer.asks(
+                reply -> producer.client.topology().declareQueue(new QueueSpec("q", false, true, false, Map.of()), reply));
         assertThat(declared.result().name()).isEqualTo("q");
-        assertThat(taker.<BrokerSession.QueueStatus>asks(
-                reply -> taker.client.declareQueue(
+        assertThat(taker.<QueueStatus>asks(
+                reply -> taker.client.topology().declareQueue(
                         new QueueSpec("q", false, true, false, Map.of()), reply))
                 .error())
                 .isInstanceOf(BrokerError.Locked.class);
@@ -304,7 +306,7 @@ class BrokerEngineTest {
         producer.declares("q", Map.of());
         publish("q", 1, 2);
         TestConsumer consumer = taker.consumes("q", 1);
-        assertThat(producer.<Long>asks(reply -> producer.client.deleteQueue("q", false, false, reply))
+        assertThat(producer.<Long>asks(reply -> producer.client.topology().deleteQueue("q", false, false, reply))
                 .result())
                 .isEqualTo(1);
         assertThat(consumer.cancelledFor).contains("deleted");
@@ -323,13 +325,13 @@ class BrokerEngineTest {
         boolean[] congested = new boolean[1];
         producer.does(() -> {
             for (int i = 0; i < 10; i++) {
-                names.forEach(name -> producer.client.publish(message("", name, large), null));
+                names.forEach(name -> producer.client.producers().publish(message("", name, large), null));
             }
-            congested[0] = producer.client.congested(() -> resumed[0] = true);
+            congested[0] = producer.client.producers().congested(() -> resumed[0] = true);
         });
         assertThat(congested[0]).isTrue();
         assertThat(resumed[0]).isTrue();
-        producer.does(() -> congested[0] = producer.client.congested(() -> {}));
+        producer.does(() -> congested[0] = producer.client.producers().congested(() -> {}));
         assertThat(congested[0]).isFalse();
     }
 
@@ -344,9 +346,9 @@ class BrokerEngineTest {
         }
         assertThat(client.lowCalls).isEqualTo(1);
         TestClient late = small.connect(0);
-        late.does(() -> late.client.checkResourceAlarm("", "q"));
+        late.does(() -> late.client.producers().checkResourceAlarm("", "q"));
         assertThat(late.lowCalls).isEqualTo(1);
-        assertThat(client.<Long>asks(reply -> client.client.purgeQueue("q", reply)).result())
+        assertThat(client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)).result())
                 .isEqualTo(6);
         assertThat(client.recoveredCalls).isEqualTo(1);
         assertThat(late.recoveredCalls).isEqualTo(1);
@@ -355,11 +357,11 @@ class BrokerEngineTest {
     @Test
     void shouldSendRepliesStraightToTheirAddress() {
         TestConsumer replies = new TestConsumer(taker);
-        BrokerSession.ReplyAddress[] address = new BrokerSession.ReplyAddress[1];
-        taker.does(() -> address[0] = taker.client.openReplyAddress(replies));
+        ReplyAddress[] address = new ReplyAddress[1];
+        taker.does(() -> address[0] = taker.client.consumers().openReplyAddress(replies));
         assertThat(producer.publishes(message("", address[0].name(), "reply"))).isEqualTo(1);
         assertThat(replies.texts()).containsExactly("reply");
-        assertThat(producer.<Boolean>asks(reply -> producer.client.findReplyAddress(address[0].name(), reply))
+        assertThat(producer.<Boolean>asks(reply -> producer.client.consumers().findReplyAddress(address[0].name(), reply))
                 .result())
                 .isTrue();
         taker.does(address[0]::close);

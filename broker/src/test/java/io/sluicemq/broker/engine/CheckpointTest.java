@@ -63,7 +63,7 @@ class CheckpointTest {
         client.declaresDurable("q", TO_DEAD);
         client.does(() -> {
             for (int i = 0; i < 2000; i++) {
-                client.client.publish(message("", "q", "m" + i, true, 0, 1000), null);
+                client.client.producers().publish(message("", "q", "m" + i, true, 0, 1000), null);
             }
         });
         broker.disk.failReads(true);

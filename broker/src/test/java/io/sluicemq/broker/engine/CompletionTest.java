@@ -9,7 +9,9 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
@@ -187,7 +189,7 @@ class CompletionTest {
         producer.publishes(persistent("q", "m"));
         TestConsumer consumer = taker.consumes("q", 0);
         broker.pauseDisk();
-        RecordingCallback<Long> deleted = producer.asks(reply -> producer.client.deleteQueue("q", false, false, reply));
+        RecordingCallback<Long> deleted = producer.asks(reply -> producer.client.topology().deleteQueue("q", false, false, reply));
         RecordingCallback<Void> accepted = taker.settles(consumer.deliveries.get(0), Outcome.ACCEPTED);
         assertThat(deleted.done).isFalse();
         assertThat(accepted.done).isFalse();
@@ -262,25 +264,25 @@ class CompletionTest {
         broker.pauseDisk();
         List<RecordingCallback<?>> answers = new ArrayList<>();
         answers.add(
-                producer.<BrokerSession.QueueStatus>asks(reply -> producer.declareDurable("new", NO_ARGUMENTS, reply)));
-        answers.add(producer.<Void>asks(reply -> producer.client.declareExchange(
-                new BrokerSession.ExchangeSpec("e", "topic", true, false, false, NO_ARGUMENTS), reply)));
-        BrokerSession.BindingSpec binding = new BrokerSession.BindingSpec("e", "bound", false, "k", NO_ARGUMENTS);
-        answers.add(producer.<Void>asks(reply -> producer.client.bind(binding, reply)));
+                producer.<QueueStatus>asks(reply -> producer.declareDurable("new", NO_ARGUMENTS, reply)));
+        answers.add(producer.<Void>asks(reply -> producer.client.topology().declareExchange(
+                new ExchangeSpec("e", "topic", true, false, false, NO_ARGUMENTS), reply)));
+        BindingSpec binding = new BindingSpec("e", "bound", false, "k", NO_ARGUMENTS);
+        answers.add(producer.<Void>asks(reply -> producer.client.topology().bind(binding, reply)));
         // A redeclaration also relies on durability.
-        answers.add(taker.<BrokerSession.QueueStatus>asks(reply -> taker.declareDurable("new", NO_ARGUMENTS, reply)));
-        answers.add(producer.<Long>asks(reply -> producer.client.purgeQueue("q", reply)));
-        answers.add(producer.<Long>asks(reply -> producer.client.deleteQueue("q", false, false, reply)));
-        answers.add(producer.<Void>asks(reply -> producer.client.unbind(binding, reply)));
-        answers.add(producer.<Void>asks(reply -> producer.client.deleteExchange("e", false, reply)));
+        answers.add(taker.<QueueStatus>asks(reply -> taker.declareDurable("new", NO_ARGUMENTS, reply)));
+        answers.add(producer.<Long>asks(reply -> producer.client.topology().purgeQueue("q", reply)));
+        answers.add(producer.<Long>asks(reply -> producer.client.topology().deleteQueue("q", false, false, reply)));
+        answers.add(producer.<Void>asks(reply -> producer.client.topology().unbind(binding, reply)));
+        answers.add(producer.<Void>asks(reply -> producer.client.topology().deleteExchange("e", false, reply)));
         assertThat(answers).noneMatch(answer -> answer.done);
         broker.resumeDisk();
         assertThat(answers).allMatch(answer -> answer.done && answer.error == null);
         TestClient after = broker.crashAndReopen().connect(0);
         assertThat(after.depth("new")).isZero();
-        assertThat(after.<BrokerSession.QueueStatus>asks(reply -> after.client.findQueue("q", reply)).error())
+        assertThat(after.<QueueStatus>asks(reply -> after.client.topology().findQueue("q", reply)).error())
                 .isInstanceOf(BrokerError.NotFound.class);
-        assertThat(after.<Void>asks(reply -> after.client.findExchange("e", reply)).error())
+        assertThat(after.<Void>asks(reply -> after.client.topology().findExchange("e", reply)).error())
                 .isInstanceOf(BrokerError.NotFound.class);
     }
 

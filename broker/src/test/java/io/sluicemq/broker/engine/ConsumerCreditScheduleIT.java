@@ -136,7 +136,7 @@ class ConsumerCreditScheduleIT {
                     ? grouped("q", "g" + random.nextInt(4), text, durable)
                     : message("", "q", text, durable, random.nextInt(3), Message.NO_TTL);
             long delay = random.nextInt(5) == 0 ? random.nextInt(40) : 0;
-            publisher.loop.execute(() -> publisher.client.publish(
+            publisher.loop.execute(() -> publisher.client.producers().publish(
                     delay == 0 ? message : message.notBefore(publisher.loop.currentTimeMillis() + delay), null));
         }
 
@@ -152,7 +152,7 @@ class ConsumerCreditScheduleIT {
             };
             ConsumerSpec spec = new ConsumerSpec(
                     "q", "tag", false, false, false, 0, CreditMode.LIMIT, random.nextInt(2), false, null, Map.of());
-            client.loop.execute(() -> client.client.subscribe(spec, consumer, new Callback<>() {
+            client.loop.execute(() -> client.client.consumers().subscribe(spec, consumer, new Callback<>() {
                 @Override
                 public void onSuccess(ConsumerHandle port) {
                     consumer.port = port;

@@ -261,7 +261,7 @@ class ConsumerCreditTest {
         limits(deleted, 5);
         RecordingCallback<Integer> second = drains(deleted);
         assertThat(second.done).isFalse();
-        client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result();
         assertThat(second.result()).isEqualTo(1);
         assertThat(drains(deleted).result()).isEqualTo(1);
     }
@@ -274,7 +274,7 @@ class ConsumerCreditTest {
         limits(consumer, 5);
         RecordingCallback<Integer> answer = drains(consumer);
         assertThat(answer.done).isFalse();
-        client.<Long>asks(reply -> client.client.purgeQueue("q", reply)).result();
+        client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)).result();
         assertThat(answer.result()).isEqualTo(1);
     }
 
@@ -336,7 +336,7 @@ class ConsumerCreditTest {
         limits(consumer, 20);
         RecordingCallback<Integer> answer = drains(consumer);
         assertThat(answer.done).isFalse();
-        client.<Long>asks(reply -> client.client.purgeQueue("q", reply));
+        client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply));
         assertThat(answer.done).isTrue();
     }
 
@@ -350,7 +350,7 @@ class ConsumerCreditTest {
         drained.onDelivery = (to, delivery) -> {
             delivery.settle(Outcome.ACCEPTED);
             if (to.deliveries.size() < 500) {
-                client.client.publish(TestBroker.persistent("", "q", "more"), null);
+                client.client.producers().publish(TestBroker.persistent("", "q", "more"), null);
             }
         };
         assertThat(drains(drained).result()).isBetween(20, 500);

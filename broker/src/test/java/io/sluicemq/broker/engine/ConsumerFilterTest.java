@@ -87,7 +87,7 @@ class ConsumerFilterTest {
     private void publish(int from, int to, boolean durable, int priority, long ttlMillis) {
         producer.does(() -> {
             for (int i = from; i < to; i++) {
-                producer.client.publish(message("", "q", "m" + i, durable, priority, ttlMillis), null);
+                producer.client.producers().publish(message("", "q", "m" + i, durable, priority, ttlMillis), null);
             }
         });
     }
@@ -330,7 +330,7 @@ class ConsumerFilterTest {
         client.declares("q", Map.of());
         client.does(() -> {
             for (int i = 0; i < 30_000; i++) {
-                client.client.publish(message("", "q", "m" + i), null);
+                client.client.producers().publish(message("", "q", "m" + i), null);
             }
         });
         Every filter = new Every(10_000, 9_999);

@@ -8,6 +8,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
@@ -434,12 +435,12 @@ class CreditReservationTest {
         assertThat(account("r").usedMessages()).isEqualTo(3);
         assertThat(link.credit).isEqualTo(link.line.messages()).isEqualTo(3);
         CapacityAccount gone = account("q");
-        first.<Long>asks(reply -> first.client.deleteQueue("q", false, false, reply)).result();
+        first.<Long>asks(reply -> first.client.topology().deleteQueue("q", false, false, reply)).result();
         assertThat(gone.usedMessages()).isZero();
         assertThat(link.credit).isEqualTo(3);
         assertThat(account("r").usedMessages()).isEqualTo(3);
-        first.<Void>asks(reply -> first.client.unbind(
-                new BrokerSession.BindingSpec("amq.fanout", "r", false, "", Map.of()), reply)).result();
+        first.<Void>asks(reply -> first.client.topology().unbind(
+                new BindingSpec("amq.fanout", "r", false, "", Map.of()), reply)).result();
         assertThat(account("r").usedMessages()).isZero();
         assertThat(link.line.messages()).isEqualTo(3);
     }
@@ -452,8 +453,8 @@ class CreditReservationTest {
         first.publishes(sized("q"));
         TestCreditLink link = new TestCreditLink(second, "amq.fanout", "");
         assertThat(link.asks(5, SIZE)).isZero();
-        first.<Void>asks(reply -> first.client.unbind(
-                new BrokerSession.BindingSpec("amq.fanout", "q", false, "", Map.of()), reply)).result();
+        first.<Void>asks(reply -> first.client.topology().unbind(
+                new BindingSpec("amq.fanout", "q", false, "", Map.of()), reply)).result();
         assertThat(link.granted).isEqualTo(5);
         assertThat(account("q").hasWaiters()).isFalse();
     }
@@ -536,9 +537,9 @@ class CreditReservationTest {
         TestClient client = small.connect(1);
         client.declares("q", Map.of());
         TestCreditLink link = new TestCreditLink(client, "", "q");
-        client.does(() -> client.client.addBufferedBytes(2 << 20));
+        client.does(() -> client.client.producers().addBufferedBytes(2 << 20));
         assertThat(link.asks(5, SIZE)).isZero();
-        client.does(() -> client.client.addBufferedBytes(-(2 << 20)));
+        client.does(() -> client.client.producers().addBufferedBytes(-(2 << 20)));
         assertThat(link.granted).isEqualTo(5);
     }
 
@@ -608,7 +609,7 @@ class CreditReservationTest {
         a.closes();
         a.closes();
         assertThat(a.producer.credit()).isNull();
-        second.does(second.client::abortBlockedPublishes);
+        second.does(second.client.producers()::abortBlockedPublishes);
         assertThat(account("q").usedMessages()).isZero();
         assertThat(account("q").hasWaiters()).isFalse();
         b.closes();

@@ -47,7 +47,7 @@ class DeliveryConstraintTest {
     void fillQueue() {
         client.declaresDurable("q", Map.of("x-delivery-limit", 0));
         client.does(() -> IntStream.range(0, MESSAGES)
-                .forEach(i -> client.client.publish(TestBroker.persistent("", "q", "m" + i), null)));
+                .forEach(i -> client.client.producers().publish(TestBroker.persistent("", "q", "m" + i), null)));
         assertThat(broker.queue("q").residentMessages()).isLessThan(400);
     }
 
@@ -72,7 +72,7 @@ class DeliveryConstraintTest {
         TestClient getter = broker.connect(loop);
         var results = IntStream.rangeClosed(0, ALLOWED.size())
                 .mapToObj(i -> getter.<Delivery>asksLater(
-                        reply -> getter.client.get("q", settled, new AllowListConstraint(cost), reply)))
+                        reply -> getter.client.consumers().get("q", settled, new AllowListConstraint(cost), reply)))
                 .toList();
         broker.settle();
 

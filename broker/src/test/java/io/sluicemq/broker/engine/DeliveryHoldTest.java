@@ -58,7 +58,7 @@ class DeliveryHoldTest {
         broker.resumeDisk();
         broker.pauseDisk();
 
-        var get = client.<Delivery>asks(reply -> client.client.get("q", false, reply));
+        var get = client.<Delivery>asks(reply -> client.client.consumers().get("q", false, reply));
 
         assertThat(get.done).isFalse();
         broker.resumeDisk();
@@ -71,7 +71,7 @@ class DeliveryHoldTest {
         var consumer = client.consumes("q", 0);
         client.publishes(TestBroker.persistent("", "q", "one"));
 
-        client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply));
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply));
         broker.resumeDisk();
 
         assertThat(consumer.texts()).containsExactly("one");

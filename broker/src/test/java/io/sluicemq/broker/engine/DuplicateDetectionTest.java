@@ -103,7 +103,7 @@ class DuplicateDetectionTest {
         client.declaresDurable("other", Map.of());
         publish("a");
         client.publishes(message("other", "a"));
-        client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result();
         client.declaresDurable("q", Map.of());
         publish("a");
         for (String producer : List.of("p1", "p2", "p1")) {
@@ -203,7 +203,7 @@ class DuplicateDetectionTest {
         for (int i = 0; i < 2; i++) {
             client.declares("q", Map.of());
             publish("a").result();
-            assertThat(client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)).result())
+            assertThat(client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result())
                     .isOne();
         }
     }

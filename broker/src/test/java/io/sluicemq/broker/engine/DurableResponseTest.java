@@ -7,6 +7,10 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import java.util.ArrayList;
@@ -31,7 +35,7 @@ class DurableResponseTest {
     }
 
     private static RecordingCallback<?> asks(TestClient client, Delivery delivery, Command command, boolean durable) {
-        BrokerSession.BindingSpec bound = new BrokerSession.BindingSpec("amq.direct", "q", false, "bound", Map.of());
+        BindingSpec bound = new BindingSpec("amq.direct", "q", false, "bound", Map.of());
         return switch (command) {
             case PUBLISH -> client.publishesConfirmed(
                     durable ? persistent("q", "m") : TestBroker.message("", "q", "m"));
@@ -41,24 +45,24 @@ class DurableResponseTest {
                 transaction.publish(persistent("q", "m"));
                 transaction.commit(reply);
             });
-            case DECLARE -> client.<BrokerSession.QueueStatus>asks(reply -> declare(client, "new", durable, reply));
-            case BIND -> client.<Void>asks(reply -> client.client.bind(
-                    new BrokerSession.BindingSpec("amq.direct", "q", false, "other", Map.of()), reply));
-            case UNBIND -> client.<Void>asks(reply -> client.client.unbind(bound, reply));
-            case DELETE -> client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply));
-            case PURGE -> client.<Long>asks(reply -> client.client.purgeQueue("q", reply));
+            case DECLARE -> client.<QueueStatus>asks(reply -> declare(client, "new", durable, reply));
+            case BIND -> client.<Void>asks(reply -> client.client.topology().bind(
+                    new BindingSpec("amq.direct", "q", false, "other", Map.of()), reply));
+            case UNBIND -> client.<Void>asks(reply -> client.client.topology().unbind(bound, reply));
+            case DELETE -> client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply));
+            case PURGE -> client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply));
         };
     }
 
     private static void declare(TestClient client, String name, boolean durable,
-            Callback<BrokerSession.QueueStatus> reply) {
-        client.client.declareQueue(new BrokerSession.QueueSpec(name, durable, false, false, Map.of()), reply);
+            Callback<QueueStatus> reply) {
+        client.client.topology().declareQueue(new QueueSpec(name, durable, false, false, Map.of()), reply);
     }
 
     private static Delivery prepare(TestClient client, boolean durable) {
-        client.<BrokerSession.QueueStatus>asks(reply -> declare(client, "q", durable, reply)).result();
-        client.<Void>asks(reply -> client.client.bind(
-                new BrokerSession.BindingSpec("amq.direct", "q", false, "bound", Map.of()), reply)).result();
+        client.<QueueStatus>asks(reply -> declare(client, "q", durable, reply)).result();
+        client.<Void>asks(reply -> client.client.topology().bind(
+                new BindingSpec("amq.direct", "q", false, "bound", Map.of()), reply)).result();
         for (int i = 0; i < 2; i++) {
             client.publishes(durable ? persistent("q", "m") : TestBroker.message("", "q", "m"));
         }
@@ -98,11 +102,11 @@ class DurableResponseTest {
         broker.pauseDisk();
         List<RecordingCallback<?>> answers = new ArrayList<>();
         for (int i = 0; i < 2; i++) {
-            answers.add(client.<BrokerSession.QueueStatus>asks(reply -> declare(client, "q", true, reply)));
+            answers.add(client.<QueueStatus>asks(reply -> declare(client, "q", true, reply)));
         }
-        answers.add(client.<Void>asks(reply -> client.client.declareExchange(
-                new BrokerSession.ExchangeSpec("e", "direct", true, false, false, Map.of()), reply)));
-        answers.add(client.<Void>asks(reply -> client.client.deleteExchange("e", false, reply)));
+        answers.add(client.<Void>asks(reply -> client.client.topology().declareExchange(
+                new ExchangeSpec("e", "direct", true, false, false, Map.of()), reply)));
+        answers.add(client.<Void>asks(reply -> client.client.topology().deleteExchange("e", false, reply)));
         assertThat(answers).noneMatch(answer -> answer.done);
         broker.resumeDisk();
         assertThat(answers).allMatch(answer -> answer.done && answer.error == null);

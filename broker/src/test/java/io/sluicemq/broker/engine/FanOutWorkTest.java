@@ -30,7 +30,7 @@ class FanOutWorkTest {
 
         client.does(() -> {
             publish(200);
-            congested[0] = client.client.congested(() -> {});
+            congested[0] = client.client.producers().congested(() -> {});
         });
 
         assertThat(congested[0]).isTrue();
@@ -55,6 +55,6 @@ class FanOutWorkTest {
     }
 
     private void publish(int count) {
-        IntStream.range(0, count).forEach(i -> client.client.publish(message("amq.fanout", "", "m" + i), null));
+        IntStream.range(0, count).forEach(i -> client.client.producers().publish(message("amq.fanout", "", "m" + i), null));
     }
 }

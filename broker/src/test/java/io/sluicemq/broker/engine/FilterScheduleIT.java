@@ -132,7 +132,7 @@ class FilterScheduleIT {
                 int number = published++;
                 int priority = maxPriority == 0 ? 0 : random.nextInt(maxPriority + 1);
                 ready.add(number);
-                producer.loop.execute(() -> producer.client.publish(
+                producer.loop.execute(() -> producer.client.producers().publish(
                         message("", "q", "m" + number, durable || random.nextInt(8) > 0, priority, Message.NO_TTL),
                         null));
             }
@@ -166,7 +166,7 @@ class FilterScheduleIT {
             };
             taking[0] = new Taking(consumer, filter, browses);
             consumers.add(taking[0]);
-            client.loop.execute(() -> client.client.subscribe(
+            client.loop.execute(() -> client.client.consumers().subscribe(
                     ConsumerFilterTest.spec("q", filter, browses), consumer, new io.sluicemq.api.Callback<>() {
                         @Override
                         public void onSuccess(ConsumerHandle port) {

@@ -11,6 +11,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import java.nio.charset.StandardCharsets;
@@ -41,9 +42,9 @@ class FilteredRoutingTest {
         }
     }
 
-    private RecordingCallback<BrokerSession.QueueStatus> declares(String name, Map<String, Object> arguments) {
+    private RecordingCallback<QueueStatus> declares(String name, Map<String, Object> arguments) {
         return client
-                .asks(reply -> client.client.declareQueue(new QueueSpec(name, true, false, false, arguments), reply));
+                .asks(reply -> client.client.topology().declareQueue(new QueueSpec(name, true, false, false, arguments), reply));
     }
 
     private void declaresAndBinds(String name, Map<String, Object> arguments) {
@@ -116,7 +117,7 @@ class FilteredRoutingTest {
         assertThat(declares("q", Map.of("x-no-local", "")).error()).isInstanceOf(BrokerError.InvalidArgument.class);
         TestBroker without = new TestBroker(1);
         TestClient its = without.connect(0);
-        RecordingCallback<BrokerSession.QueueStatus> answer = its.asks(reply -> its.client.declareQueue(
+        RecordingCallback<QueueStatus> answer = its.asks(reply -> its.client.topology().declareQueue(
                 new QueueSpec("q", false, false, false, Map.of("x-filter", "a")), reply));
         assertThat(answer.error()).isInstanceOf(BrokerError.InvalidArgument.class);
     }

@@ -12,7 +12,9 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.config.BrokerConfig;
@@ -184,11 +186,11 @@ class FlowScheduleIT {
         }
 
         private void declare(int queue) {
-            admin.<BrokerSession.QueueStatus>asksLater(reply -> admin.client.declareQueue(
+            admin.<QueueStatus>asksLater(reply -> admin.client.topology().declareQueue(
                     new QueueSpec(QUEUES[queue], false, false, false, ARGUMENTS.get(queue)), reply));
             if (queue == 0 || queue == 1 || queue == 3) {
-                admin.<Void>asksLater(reply -> admin.client.bind(
-                        new BrokerSession.BindingSpec("amq.fanout", QUEUES[queue], false, "", Map.of()), reply));
+                admin.<Void>asksLater(reply -> admin.client.topology().bind(
+                        new BindingSpec("amq.fanout", QUEUES[queue], false, "", Map.of()), reply));
             }
         }
 
@@ -206,9 +208,9 @@ class FlowScheduleIT {
                 case 18 -> loops.passTime(TimeUnit.MILLISECONDS.toNanos(random.nextInt(30)));
                 case 19 -> {
                     switch (random.nextInt(3)) {
-                        case 0 -> admin.<Long>asksLater(reply -> admin.client.purgeQueue(queue, reply));
+                        case 0 -> admin.<Long>asksLater(reply -> admin.client.topology().purgeQueue(queue, reply));
                         case 1 -> {
-                            admin.<Long>asksLater(reply -> admin.client.deleteQueue(queue, false, false, reply));
+                            admin.<Long>asksLater(reply -> admin.client.topology().deleteQueue(queue, false, false, reply));
                             declare(List.of(QUEUES).indexOf(queue));
                         }
                         default -> {
@@ -239,12 +241,12 @@ class FlowScheduleIT {
             TestProducer producer = random.nextInt(5) == 0 ? null : producers.get(client);
             RecordingCallback<Void> answer = client.asksLater(reply -> {
                 if (!confirmed) {
-                    client.client.publish(message, null, producer);
+                    client.client.producers().publish(message, null, producer);
                     reply.onSuccess(null);
                     return;
                 }
                 Completion completion = client.completion(reply);
-                client.client.publish(message, completion, producer);
+                client.client.producers().publish(message, completion, producer);
                 completion.seal();
             });
             asked.put(answer, client);
@@ -367,7 +369,7 @@ class FlowScheduleIT {
             ConsumerSpec spec = new ConsumerSpec(
                     queue, "tag", settled, false, false, 1 + random.nextInt(3), false, 0, Map.of());
             consumers.add(consumer);
-            client.loop.execute(() -> client.client.subscribe(spec, consumer, new Callback<>() {
+            client.loop.execute(() -> client.client.consumers().subscribe(spec, consumer, new Callback<>() {
                 @Override
                 public void onSuccess(ConsumerHandle port) {
                     consumer.port = port;
@@ -392,7 +394,7 @@ class FlowScheduleIT {
 
         private void get(TestClient client, String queue) {
             boolean settled = random.nextInt(4) == 0;
-            client.loop.execute(() -> client.client.get(queue, settled, new Callback<>() {
+            client.loop.execute(() -> client.client.consumers().get(queue, settled, new Callback<>() {
                 @Override
                 public void onSuccess(Delivery delivery) {
                     if (delivery != null && !settled) {

@@ -8,7 +8,9 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.config.BrokerConfig;
@@ -110,7 +112,7 @@ class FullAddressCasesTest {
             if (host().table().queue(queue) != null) {
                 account(queue);
                 for (int i = 0; i < 30; i++) {
-                    first.<Long>asks(reply -> first.client.purgeQueue(queue, reply));
+                    first.<Long>asks(reply -> first.client.topology().purgeQueue(queue, reply));
                 }
             }
         }
@@ -151,7 +153,7 @@ class FullAddressCasesTest {
     @Test
     void shouldWakeWhenAMessageIsTakenAndNeedsNoAcknowledgement() {
         RecordingCallback<Void> waiting = full("q", Map.of());
-        first.<Delivery>asks(reply -> first.client.get("q", true, reply));
+        first.<Delivery>asks(reply -> first.client.consumers().get("q", true, reply));
         assertThat(waiting.done).isTrue();
     }
 
@@ -165,11 +167,11 @@ class FullAddressCasesTest {
     @Test
     void shouldWakeWhenTheQueueIsPurgedOrDeleted() {
         RecordingCallback<Void> waiting = full("q", Map.of());
-        first.<Long>asks(reply -> first.client.purgeQueue("q", reply)).result();
+        first.<Long>asks(reply -> first.client.topology().purgeQueue("q", reply)).result();
         assertThat(waiting.done).isTrue();
         RecordingCallback<Void> next = publish(second, "q", "next");
         assertThat(next.done).isFalse();
-        first.<Long>asks(reply -> first.client.deleteQueue("q", false, false, reply)).result();
+        first.<Long>asks(reply -> first.client.topology().deleteQueue("q", false, false, reply)).result();
         assertThat(next.done).as("completes as for a deleted queue").isTrue();
     }
 
@@ -261,17 +263,17 @@ class FullAddressCasesTest {
     @Test
     void shouldWakeAHundredThousandProducers() {
         QueueSpec own = new QueueSpec("q", false, true, false, Map.of()); // on its client's loop
-        first.<BrokerSession.QueueStatus>asks(reply -> first.client.declareQueue(own, reply)).result();
+        first.<QueueStatus>asks(reply -> first.client.topology().declareQueue(own, reply)).result();
         limit(rule("q", AddressFullPolicy.BLOCK, 1));
         first.does(() -> {
             for (int i = 0; i < 100_000; i++) {
-                first.client.publish(message("", "q", ""), null, new TestProducer(first.loop));
+                first.client.producers().publish(message("", "q", ""), null, new TestProducer(first.loop));
             }
         });
         assertThat(broker.counters().parkedMessages()).isEqualTo(99_999);
         limit(rule("q", AddressFullPolicy.BLOCK, 50_000));
         assertThat(broker.counters().parkedMessages()).isEqualTo(50_000);
-        first.<Long>asks(reply -> first.client.purgeQueue("q", reply)).result();
+        first.<Long>asks(reply -> first.client.topology().purgeQueue("q", reply)).result();
         assertThat(broker.counters().parkedMessages()).isZero();
     }
 
@@ -331,7 +333,7 @@ class FullAddressCasesTest {
         first.declares("a", Map.of());
         first.binds("amq.fanout", "a");
         limit(rule("amq.fanout", AddressFullPolicy.BLOCK, 10), rule("a", AddressFullPolicy.RING, 2));
-        first.<Delivery>asks(reply -> first.client.get("a", false, reply));
+        first.<Delivery>asks(reply -> first.client.consumers().get("a", false, reply));
         for (int i = 0; i < 5; i++) {
             assertThat(fanout(first).done).isTrue();
         }
@@ -606,8 +608,8 @@ class FullAddressCasesTest {
         first.declares("a", Map.of("x-message-ttl", 10, "x-dead-letter-exchange", "amq.direct",
                 "x-dead-letter-routing-key", "b"));
         for (String queue : List.of("a", "b")) {
-            first.<Void>asks(reply -> first.client.bind(
-                    new BrokerSession.BindingSpec("amq.direct", queue, false, queue, Map.of()), reply)).result();
+            first.<Void>asks(reply -> first.client.topology().bind(
+                    new BindingSpec("amq.direct", queue, false, queue, Map.of()), reply)).result();
         }
         limit(rule("amq.direct", AddressFullPolicy.BLOCK, 2));
         first.publishesConfirmed(message("amq.direct", "a", "1"));
@@ -652,14 +654,14 @@ class FullAddressCasesTest {
         assertThat(nobody.join()).isEmpty();
         first.<Void>asks(consumer.port::cancel);
         consumer.settles(consumer.deliveries.size() - 1, Outcome.ACCEPTED);
-        first.<Long>asks(reply -> first.client.deleteQueue("q", false, false, reply)).result();
+        first.<Long>asks(reply -> first.client.topology().deleteQueue("q", false, false, reply)).result();
     }
 
     @Test
     void shouldNotCountWhatAQueueDoesNotKeep() {
         QueueSpec own =
                 new QueueSpec("q", false, true, false, Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
-        first.<BrokerSession.QueueStatus>asks(reply -> first.client.declareQueue(own, reply)).result();
+        first.<QueueStatus>asks(reply -> first.client.topology().declareQueue(own, reply)).result();
         limit(rule("q", AddressFullPolicy.BLOCK, 5));
         assertThat(publish(first, "q", "kept").error).isNull();
         assertThat(publish(second, "q", "refused").error()).isInstanceOf(BrokerError.LimitReached.class);

@@ -103,7 +103,7 @@ class FullAddressTest {
         first.declares("q", Map.of());
         second.does(() -> {
             for (int i = 0; i < 20_000; i++) {
-                second.client.publish(message("", "q", "m" + i), null);
+                second.client.producers().publish(message("", "q", "m" + i), null);
             }
         });
         assertThat(first.depth("q")).isEqualTo(20_000);
@@ -113,7 +113,7 @@ class FullAddressTest {
         List<Integer> dropped = new ArrayList<>();
         for (int before = 20_000, turns = 0; before > 5; turns++) {
             if (turns == 2) {
-                second.loop.execute(() -> second.client.publish(message("", "q", "new"), null));
+                second.loop.execute(() -> second.client.producers().publish(message("", "q", "new"), null));
             }
             for (int i = 0; i < 2; i++) {
                 if (broker.loops.get(i).isReady()) {

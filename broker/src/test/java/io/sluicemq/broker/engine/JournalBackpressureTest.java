@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
@@ -57,12 +58,12 @@ class JournalBackpressureTest {
         assertThat(broker.engine.context(0).journalBackpressure.isParking()).isTrue();
         boolean[] congested = new boolean[1];
         int[] resumed = new int[1];
-        producer.does(() -> congested[0] = producer.client.congested(() -> resumed[0]++));
+        producer.does(() -> congested[0] = producer.client.producers().congested(() -> resumed[0]++));
         assertThat(congested[0]).isTrue();
         assertThat(resumed[0]).isZero();
         broker.resumeDisk();
         assertThat(resumed[0]).isEqualTo(1);
-        producer.does(() -> congested[0] = producer.client.congested(() -> {}));
+        producer.does(() -> congested[0] = producer.client.producers().congested(() -> {}));
         assertThat(congested[0]).isFalse();
         assertThat(answers).allMatch(answer -> answer.done && answer.error == null);
         assertThat(taker.consumes("q", 0).texts()).isEqualTo(numbered("m", 100));
@@ -80,10 +81,10 @@ class JournalBackpressureTest {
         broker.pauseDisk();
         producer.does(() -> {
             for (String text : numbered("m", 50)) {
-                producer.client.publish(persistent("amq.fanout", "", text), null);
+                producer.client.producers().publish(persistent("amq.fanout", "", text), null);
             }
-            producer.client.publish(message("", "t", "last"), null);
-            producer.client.publish(persistent("", "alone", "free"), null);
+            producer.client.producers().publish(message("", "t", "last"), null);
+            producer.client.producers().publish(persistent("", "alone", "free"), null);
         });
         assertThat(broker.engine.context(0).journalBackpressure.isParking()).isTrue();
         broker.resumeDisk();
@@ -98,7 +99,7 @@ class JournalBackpressureTest {
         producer.declaresDurable("q", Map.of());
         producer.declares("t", Map.of());
         broker.pauseDisk();
-        producer.does(() -> numbered("m", 50).forEach(text -> producer.client.publish(persistent("q", text), null)));
+        producer.does(() -> numbered("m", 50).forEach(text -> producer.client.producers().publish(persistent("q", text), null)));
         assertThat(broker.engine.context(0).journalBackpressure.isParking()).isTrue();
         assertThat(producer.publishesConfirmed(message("", "t", "now")).done).isTrue();
         assertThat(taker.consumes("t", 0).texts()).containsExactly("now");
@@ -148,10 +149,10 @@ class JournalBackpressureTest {
         }
         TestConsumer consumer = taker.consumes("q", 0);
         broker.pauseDisk();
-        producer.does(() -> numbered("n", 50).forEach(text -> producer.client.publish(persistent("q", text), null)));
+        producer.does(() -> numbered("n", 50).forEach(text -> producer.client.producers().publish(persistent("q", text), null)));
         RecordingCallback<Void> accepted =
                 taker.settlesAll(List.copyOf(consumer.deliveries.subList(0, 5)), Outcome.ACCEPTED);
-        List<RecordingCallback<BrokerSession.QueueStatus>> declared = new ArrayList<>();
+        List<RecordingCallback<QueueStatus>> declared = new ArrayList<>();
         for (int i = 0; i < 20; i++) {
             String name = "new-" + i + PADDING;
             declared.add(producer.asks(reply -> producer.declareDurable(name, Map.of(), reply)));
@@ -190,7 +191,7 @@ class JournalBackpressureTest {
         assertThat(waiting.done).isFalse();
         // A producer blocked by the alarm is not also reported as congested.
         boolean[] congested = new boolean[1];
-        producer.does(() -> congested[0] = producer.client.congested(() -> {}));
+        producer.does(() -> congested[0] = producer.client.producers().congested(() -> {}));
         assertThat(congested[0]).isFalse();
         assertThat(producer.publishesConfirmed(message("", "amq.none", "unroutable")).done).isTrue();
 
@@ -236,7 +237,7 @@ class JournalBackpressureTest {
         }
         // The last two checkpoints are kept, with the segments that the older one needs.
         small.checkpoint();
-        client.<BrokerSession.QueueStatus>asks(reply -> client.declareDurable("other", Map.of(), reply)).result();
+        client.<QueueStatus>asks(reply -> client.declareDurable("other", Map.of(), reply)).result();
         small.checkpoint();
         small.advanceMillis(2000);
         assertThat(client.recoveredCalls).isEqualTo(1);
@@ -263,7 +264,7 @@ class JournalBackpressureTest {
         });
         assertThat(producer.lowReason).contains("simulated failure");
         RecordingCallback<Void> later = producer.publishesConfirmed(persistent("q", "later"));
-        RecordingCallback<BrokerSession.QueueStatus> declared =
+        RecordingCallback<QueueStatus> declared =
                 producer.asks(reply -> producer.declareDurable("new", Map.of(), reply));
         broker.advanceMillis(12_000);
         assertThat(unsure.done).isFalse();

@@ -45,7 +45,7 @@ class LargeMessageMemoryTest {
     }
 
     private void purge(String queue) {
-        client.<Long>asks(reply -> client.client.purgeQueue(queue, reply));
+        client.<Long>asks(reply -> client.client.topology().purgeQueue(queue, reply));
     }
 
     private TestConsumer consumes(boolean settles) {
@@ -82,7 +82,7 @@ class LargeMessageMemoryTest {
         client.publishes(message("", "large", "x".repeat(9 * MIB)));
         boolean[] granted = {false};
 
-        client.does(() -> client.client.reserve(9 * MIB, () -> granted[0] = true));
+        client.does(() -> client.client.producers().reserve(9 * MIB, () -> granted[0] = true));
         assertThat(granted[0]).isFalse();
 
         purge("large");
@@ -115,7 +115,7 @@ class LargeMessageMemoryTest {
     void shouldGrantNoReservationAboveTheBudget() {
         client.publishes(message("", "large", LARGE));
         List<String> granted = new ArrayList<>();
-        client.does(() -> client.client.reserve(2 * MIB, () -> granted.add("next")));
+        client.does(() -> client.client.producers().reserve(2 * MIB, () -> granted.add("next")));
         assertThat(granted).isEmpty();
         purge("large");
         assertThat(granted).containsExactly("next");

@@ -144,7 +144,7 @@ class LargeTransactionTest {
                 List.of(new Rule("b", null, 1L, AddressFullPolicy.DROP, null, null, null, null)))));
         publish(true, 0);
         checkpointAndCompact();
-        client.<Long>asks(reply -> client.client.deleteQueue("temporary", false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("temporary", false, false, reply)).result();
         commit().result();
         assertThat(broker.retainedRecords()).isEqualTo(COUNT);
         checkpointAndCompact();
@@ -236,7 +236,7 @@ class LargeTransactionTest {
             client.does(() -> transaction.publish(message));
             client.publishesConfirmed(TestBroker.persistent("", "deleted", PADDING)).result();
         }
-        client.<Long>asks(reply -> client.client.deleteQueue("deleted", false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("deleted", false, false, reply)).result();
         checkpointAndCompact();
         assertThat(broker.log().segmentUsage().getFirst().start()).isZero();
         commit().result();

@@ -89,7 +89,7 @@ class LinkDemandTest {
         assertThat(watch.queues).containsOnlyKeys("q", "q2");
         assertThat(broker.queue("other").hasLinks()).isFalse();
 
-        client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply));
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply));
         client.does(watch.watch::close);
         client.declares("q3", Map.of());
 

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.engine.ConsumerFilterTest.Every;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
@@ -54,7 +54,7 @@ class MatchingWorkTest {
     }
 
     private void publish(int from, int to) {
-        IntStream.range(from, to).forEach(i -> client.client.publish(TestBroker.persistent("", "q", "m" + i), null));
+        IntStream.range(from, to).forEach(i -> client.client.producers().publish(TestBroker.persistent("", "q", "m" + i), null));
     }
 
     /** The first half of the messages is a partly paged backlog; the second half arrives in one iteration. */
@@ -123,7 +123,7 @@ class MatchingWorkTest {
         broker.schedule = new SplittableRandom(1);
 
         runBounded(List.of(even), () -> List.of("m1", "m2", "m3", "m5")
-                .forEach(text -> client.client.publish(message("amq.fanout", "", text), null)));
+                .forEach(text -> client.client.producers().publish(message("amq.fanout", "", text), null)));
 
         assertThat(queues).allSatisfy(name -> {
             assertThat(client.gets(name).message().body()).asString().isEqualTo("m2");
@@ -185,14 +185,14 @@ class MatchingWorkTest {
         client.declares("costly", Map.of());
         client.declares("dead", Map.of());
         Map.of("costly", "#.a.".repeat(60) + "#", "dead", "#")
-                .forEach((queue, key) -> client.<Void>asks(reply -> client.client
-                        .bind(new BrokerSession.BindingSpec("amq.topic", queue, false, key, Map.of()), reply)));
+                .forEach((queue, key) -> client.<Void>asks(reply -> client.client.topology()
+                        .bind(new BindingSpec("amq.topic", queue, false, key, Map.of()), reply)));
         client.declares("q", Map.of("x-max-length", 0, "x-dead-letter-exchange", "amq.topic",
                 "x-dead-letter-routing-key", "a.".repeat(50_000)));
         client.publishesConfirmed(message("", "q", "m0")).result();
         assertThat(client.depth("dead")).isZero();
 
-        client.<Long>asks(reply -> client.client.deleteQueue("costly", false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("costly", false, false, reply)).result();
 
         assertThat(client.depth("dead")).isOne();
     }
@@ -200,8 +200,8 @@ class MatchingWorkTest {
     @Test
     void shouldDeliverAllDeadLettersThatAreExpensiveToRoute() {
         client.declares("dead", Map.of());
-        client.<Void>asks(reply -> client.client.bind(
-                new BrokerSession.BindingSpec("amq.topic", "dead", false, "#.a.".repeat(60) + "#", Map.of()), reply));
+        client.<Void>asks(reply -> client.client.topology().bind(
+                new BindingSpec("amq.topic", "dead", false, "#.a.".repeat(60) + "#", Map.of()), reply));
         client.declares("q", Map.of("x-max-length", 0, "x-dead-letter-exchange", "amq.topic",
                 "x-dead-letter-routing-key", "a.".repeat(120)));
 

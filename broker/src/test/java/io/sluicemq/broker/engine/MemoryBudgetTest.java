@@ -93,9 +93,9 @@ class MemoryBudgetTest {
     @Test
     void shouldTellEveryLoopWhenAResumedProducerRaisesTheAlarmAgain() {
         TestClient first = broker.connect(0);
-        first.does(() -> first.client.addBufferedBytes(2 << 20));
-        first.onAlarmCleared = () -> first.client.addBufferedBytes(2 << 20);
-        first.does(() -> first.client.addBufferedBytes(-(2 << 20)));
+        first.does(() -> first.client.producers().addBufferedBytes(2 << 20));
+        first.onAlarmCleared = () -> first.client.producers().addBufferedBytes(2 << 20);
+        first.does(() -> first.client.producers().addBufferedBytes(-(2 << 20)));
 
         for (int loop = 0; loop < 2; loop++) {
             assertThat(broker.engine.context(loop).memory.isLow()).as("loop %s pages out", loop).isTrue();
@@ -116,6 +116,6 @@ class MemoryBudgetTest {
     }
 
     private void purge() {
-        client.<Long>asks(reply -> client.client.purgeQueue("large", reply));
+        client.<Long>asks(reply -> client.client.topology().purgeQueue("large", reply));
     }
 }

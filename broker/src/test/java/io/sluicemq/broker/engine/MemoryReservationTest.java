@@ -17,7 +17,7 @@ class MemoryReservationTest {
     private Reservation asks(int loop, String name, long mib) {
         TestBroker.TestClient client = broker.connect(loop);
         Reservation[] reservation = new Reservation[1];
-        client.does(() -> reservation[0] = client.client.reserve(mib << 20, () -> granted.add(name)));
+        client.does(() -> reservation[0] = client.client.producers().reserve(mib << 20, () -> granted.add(name)));
         return () -> client.does(reservation[0]::release);
     }
 
@@ -54,17 +54,17 @@ class MemoryReservationTest {
     @Test
     void shouldGrantNothingAboveTheBudget() {
         TestBroker.TestClient holder = broker.connect(1);
-        holder.does(() -> holder.client.addBufferedBytes(BUDGET + 1));
+        holder.does(() -> holder.client.producers().addBufferedBytes(BUDGET + 1));
         asks(2, "late", 10);
         assertThat(granted).isEmpty();
-        holder.does(() -> holder.client.addBufferedBytes(-BUDGET));
+        holder.does(() -> holder.client.producers().addBufferedBytes(-BUDGET));
         assertThat(granted).containsExactly("late");
     }
 
     @Test
     void shouldGrantTheReserveDuringAMemoryAlarm() {
         TestBroker.TestClient holder = broker.connect(1);
-        holder.does(() -> holder.client.addBufferedBytes(85 << 20));
+        holder.does(() -> holder.client.producers().addBufferedBytes(85 << 20));
         Reservation first = asks(2, "first", 10);
         asks(2, "second", 10);
         assertThat(granted).containsExactly("first");
@@ -75,9 +75,9 @@ class MemoryReservationTest {
     @Test
     void shouldNotifyAClientOfAMemoryAlarmImmediately() {
         TestBroker.TestClient holder = broker.connect(1);
-        holder.does(() -> holder.client.addBufferedBytes(BUDGET + 1));
+        holder.does(() -> holder.client.producers().addBufferedBytes(BUDGET + 1));
         assertThat(broker.connect(1).lowCalls).isEqualTo(1);
-        holder.does(() -> holder.client.addBufferedBytes(-BUDGET));
-        assertThat(holder.client.fairShareBytes()).isEqualTo(BUDGET / 8 / 3 / 2);
+        holder.does(() -> holder.client.producers().addBufferedBytes(-BUDGET));
+        assertThat(holder.client.producers().fairShareBytes()).isEqualTo(BUDGET / 8 / 3 / 2);
     }
 }

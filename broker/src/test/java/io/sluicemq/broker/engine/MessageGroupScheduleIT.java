@@ -109,7 +109,7 @@ class MessageGroupScheduleIT {
                 if (group != null) {
                     open.get(group).put(number, null);
                 }
-                publisher.client.publish(
+                publisher.client.producers().publish(
                         group == null
                                 ? message("", "q", "-" + number)
                                 : grouped("q", group, group + number, false),
@@ -135,7 +135,7 @@ class MessageGroupScheduleIT {
             };
             ConsumerSpec spec = new ConsumerSpec(
                     "q", "tag", false, false, false, 0, CreditMode.LIMIT, random.nextInt(2), false, null, Map.of());
-            client.loop.execute(() -> client.client.subscribe(spec, consumer, new io.sluicemq.api.Callback<>() {
+            client.loop.execute(() -> client.client.consumers().subscribe(spec, consumer, new io.sluicemq.api.Callback<>() {
                 @Override
                 public void onSuccess(ConsumerHandle port) {
                     consumer.port = port;

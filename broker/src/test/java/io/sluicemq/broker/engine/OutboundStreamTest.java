@@ -183,7 +183,7 @@ class OutboundStreamTest {
         attach(0, 2);
         crash(false);
 
-        client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result();
 
         assertThat(broker.retainedRecords()).isZero();
         assertThat(broker.messageBytes()).isZero();

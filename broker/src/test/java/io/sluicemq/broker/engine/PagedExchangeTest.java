@@ -97,8 +97,8 @@ class PagedExchangeTest {
     void shouldReleasePurgedAndDeletedMessages(boolean durable) {
         declare(Map.of());
         publish(durable);
-        client.<Long>asks(reply -> client.client.purgeQueue("one", reply)).result();
-        client.<Long>asks(reply -> client.client.deleteQueue("two", false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().purgeQueue("one", reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("two", false, false, reply)).result();
         assertNothingIsUsed();
     }
 

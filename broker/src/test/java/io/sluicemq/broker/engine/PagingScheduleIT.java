@@ -107,7 +107,7 @@ class PagingScheduleIT {
                 held.keySet().stream().findFirst().ifPresent(delivery -> settle(delivery, Outcome.ACCEPTED));
             }
             assertThat(client.gets("q")).isNull();
-            client.<Long>asks(reply -> client.client.purgeQueue("q", reply)).result();
+            client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)).result();
             client.closes();
             BrokerCounters counters = broker.counters();
             assertThat(counters.readyMessages()).isZero();
@@ -121,7 +121,7 @@ class PagingScheduleIT {
                 case 0, 1, 2, 3 -> publish(random.nextInt(200));
                 case 4 -> {
                     low = !low;
-                    client.does(() -> client.client.addBufferedBytes(low ? 1 << 20 : -(1 << 20)));
+                    client.does(() -> client.client.producers().addBufferedBytes(low ? 1 << 20 : -(1 << 20)));
                 }
                 case 5 -> broker.checkpoint();
                 case 6 -> {
@@ -131,7 +131,7 @@ class PagingScheduleIT {
                 }
                 case 7 -> {
                     if (random.nextInt(10) == 0) {
-                        assertThat(client.<Long>asks(reply -> client.client.purgeQueue("q", reply)).result())
+                        assertThat(client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)).result())
                                 .isEqualTo(ready.size());
                         ready.clear();
                     }
@@ -161,7 +161,7 @@ class PagingScheduleIT {
                 for (int i = 0; i < count; i++) {
                     Entry entry = new Entry(published++, random.nextInt(3), random.nextInt(5) > 0);
                     ready.add(entry);
-                    client.client.publish(message("", "q", "m" + entry.number, entry.durable, entry.priority,
+                    client.client.producers().publish(message("", "q", "m" + entry.number, entry.durable, entry.priority,
                             Message.NO_TTL), null);
                 }
             });

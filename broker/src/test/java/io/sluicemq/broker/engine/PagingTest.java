@@ -42,7 +42,7 @@ class PagingTest {
     private void publish(String queue, int from, int to, int priority, long ttlMillis) {
         producer.does(() -> {
             for (int i = from; i < to; i++) {
-                producer.client.publish(message("", queue, "m" + i, true, priority, ttlMillis), null);
+                producer.client.producers().publish(message("", queue, "m" + i, true, priority, ttlMillis), null);
             }
         });
     }
@@ -140,7 +140,7 @@ class PagingTest {
         String large = "x".repeat(400);
         producer.does(() -> {
             for (int i = 0; i < 2000; i++) {
-                producer.client.publish(message("", "q", i % 4 == 0 ? "t" + i + large : "m" + i,
+                producer.client.producers().publish(message("", "q", i % 4 == 0 ? "t" + i + large : "m" + i,
                         i % 4 != 0, 0, Message.NO_TTL), null);
             }
         });
@@ -249,7 +249,7 @@ class PagingTest {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 70_000);
         broker.pauseDisk();
-        RecordingCallback<Long> purged = producer.asks(reply -> producer.client.purgeQueue("q", reply));
+        RecordingCallback<Long> purged = producer.asks(reply -> producer.client.topology().purgeQueue("q", reply));
         assertThat(purged.done).isFalse();
         assertThat(producer.depth("q")).isZero();
         while (!purged.done) {
@@ -266,7 +266,7 @@ class PagingTest {
     void shouldNotRespondToAPurgeWhenOnlyTheFirstBatchIsDurable() {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 70_000);
-        RecordingCallback<Long> purged = producer.asksLater(reply -> producer.client.purgeQueue("q", reply));
+        RecordingCallback<Long> purged = producer.asksLater(reply -> producer.client.topology().purgeQueue("q", reply));
         for (int turns = 0; turns < 1000 && !purged.done; turns++) {
             for (int i = 0; i < 2; i++) {
                 broker.loops.get(i).runIteration();
@@ -284,11 +284,11 @@ class PagingTest {
         publish("q", 0, 40_000);
         producer.does(() -> {
             for (int i = 0; i < 10; i++) {
-                producer.client.publish(message("", "q", "transient"), null);
+                producer.client.producers().publish(message("", "q", "transient"), null);
             }
         });
         Delivery held = taker.gets("q");
-        assertThat(producer.<Long>asks(reply -> producer.client.deleteQueue("q", false, false, reply)).result())
+        assertThat(producer.<Long>asks(reply -> producer.client.topology().deleteQueue("q", false, false, reply)).result())
                 .isEqualTo(40_009);
         taker.settles(held, Outcome.ACCEPTED);
         assertNothingIsLeft();
@@ -304,7 +304,7 @@ class PagingTest {
         while (resident("q") > 0) {
             consumer.settles(consumer.deliveries.size() - 1, Outcome.ACCEPTED);
         }
-        RecordingCallback<Long> purged = producer.asks(reply -> producer.client.purgeQueue("q", reply));
+        RecordingCallback<Long> purged = producer.asks(reply -> producer.client.topology().purgeQueue("q", reply));
         publish("q", 5000, 5010);
         broker.resumeDisk();
         // All except the accepted and unacknowledged messages.
@@ -340,12 +340,12 @@ class PagingTest {
         taker = broker.connect(1);
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 3000);
-        producer.does(() -> producer.client.addBufferedBytes(1 << 20));
+        producer.does(() -> producer.client.producers().addBufferedBytes(1 << 20));
         List<Delivery> held = new ArrayList<>();
-        RecordingCallback<Delivery> next = taker.asks(reply -> taker.client.get("q", false, reply));
+        RecordingCallback<Delivery> next = taker.asks(reply -> taker.client.consumers().get("q", false, reply));
         while (next.error == null) {
             held.add(next.result());
-            next = taker.asks(reply -> taker.client.get("q", false, reply));
+            next = taker.asks(reply -> taker.client.consumers().get("q", false, reply));
         }
         assertThat(held.size()).isBetween(1024, 2100);
         assertThat(next.error).isInstanceOf(BrokerError.LimitReached.class);
@@ -362,7 +362,7 @@ class PagingTest {
         taker = broker.connect(1);
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 8000);
-        producer.does(() -> producer.client.addBufferedBytes(1 << 20));
+        producer.does(() -> producer.client.producers().addBufferedBytes(1 << 20));
         assertThat(producer.lowCalls).isEqualTo(1);
         TestConsumer consumer = holds(taker, "q", 0);
         assertThat(consumer.deliveries.size()).isBetween(64, 2100);
@@ -373,7 +373,7 @@ class PagingTest {
             assertThat(consumer.deliveries.size() - settled).isLessThan(2100);
         }
         assertThat(consumer.texts()).isEqualTo(texts(0, 8000));
-        producer.does(() -> producer.client.addBufferedBytes(-(1 << 20)));
+        producer.does(() -> producer.client.producers().addBufferedBytes(-(1 << 20)));
         assertNothingIsLeft();
     }
 
@@ -400,7 +400,7 @@ class PagingTest {
     void shouldCountDeliveriesOverPagingAndRestarts() {
         producer.declaresDurable("q", Map.of("x-delivery-limit", 3));
         publish("q", 0, 1);
-        producer.does(() -> producer.client.publish(message("", "q", "transient"), null));
+        producer.does(() -> producer.client.producers().publish(message("", "q", "transient"), null));
         publish("q", 1, 500);
         List<Delivery> held = new ArrayList<>();
         for (int i = 0; i < 500; i++) {
@@ -409,8 +409,8 @@ class PagingTest {
         taker.settlesAll(held, Outcome.REQUEUED);
         // Page out and in twice.
         for (int i = 0; i < 2; i++) {
-            producer.does(() -> producer.client.addBufferedBytes(4 << 20));
-            producer.does(() -> producer.client.addBufferedBytes(-(4 << 20)));
+            producer.does(() -> producer.client.producers().addBufferedBytes(4 << 20));
+            producer.does(() -> producer.client.producers().addBufferedBytes(-(4 << 20)));
         }
         List<Delivery> again = new ArrayList<>();
         for (int i = 0; i < 501; i++) {
@@ -445,15 +445,15 @@ class PagingTest {
         TestConsumer consumer = holds(taker, "q", 1000);
         producer.does(() -> {
             for (int i = 0; i < 100; i++) {
-                producer.client.publish(message("", "q", "m" + i, durable, 0, Message.NO_TTL), null);
+                producer.client.producers().publish(message("", "q", "m" + i, durable, 0, Message.NO_TTL), null);
             }
         });
         // All are redelivered first, in their original order.
         taker.<Void>asks(reply -> consumer.port.cancel(reply)).result();
         taker.settlesAll(List.copyOf(consumer.deliveries), Outcome.REQUEUED);
         publish("q", 100, 300);
-        producer.does(() -> producer.client.addBufferedBytes(4 << 20));
-        producer.does(() -> producer.client.addBufferedBytes(-(4 << 20)));
+        producer.does(() -> producer.client.producers().addBufferedBytes(4 << 20));
+        producer.does(() -> producer.client.producers().addBufferedBytes(-(4 << 20)));
         for (int i = 0; i < 300; i++) {
             Delivery delivery = taker.gets("q");
             assertThat(TestBroker.text(delivery)).isEqualTo("m" + i);
@@ -494,7 +494,7 @@ class PagingTest {
         for (int i = 0; i < 2000; i++) {
             Message message = withHeader("q", i % 500 == 7 ? 90 : 33, 100 + i % 3);
             expected += message.sizeBytes();
-            producer.does(() -> producer.client.publish(message, null));
+            producer.does(() -> producer.client.producers().publish(message, null));
         }
         List<Message> together = List.of(withHeader("q", 50, 10), withHeader("q", 0, 0));
         producer.<Void>asks(reply -> {

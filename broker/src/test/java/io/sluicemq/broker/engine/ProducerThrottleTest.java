@@ -7,6 +7,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import java.util.ArrayList;
@@ -44,7 +45,7 @@ class ProducerThrottleTest {
     private void publish(String exchange, String key, int messages) {
         publisher.does(() -> {
             for (int i = 0; i < messages; i++) {
-                publisher.client.publish(message(exchange, key, "m"), null, producer);
+                publisher.client.producers().publish(message(exchange, key, "m"), null, producer);
             }
         });
     }
@@ -121,7 +122,7 @@ class ProducerThrottleTest {
     private void publishLarge(int messages) {
         publisher.does(() -> {
             for (int i = 0; i < messages; i++) {
-                publisher.client.publish(message("", "q", "m".repeat(256 << 10)), null, producer);
+                publisher.client.producers().publish(message("", "q", "m".repeat(256 << 10)), null, producer);
             }
         });
     }
@@ -155,10 +156,10 @@ class ProducerThrottleTest {
         publisher.declares("q", Map.of());
         taker.consumes("q", 10);
         publish("", "q", 3000);
-        taker.<Long>asks(reply -> taker.client.purgeQueue("q", reply)).result();
+        taker.<Long>asks(reply -> taker.client.topology().purgeQueue("q", reply)).result();
         assertThat(calls).containsExactly(true, false);
         publish("", "q", 3000);
-        taker.<Long>asks(reply -> taker.client.deleteQueue("q", false, false, reply)).result();
+        taker.<Long>asks(reply -> taker.client.topology().deleteQueue("q", false, false, reply)).result();
         assertThat(calls).containsExactly(true, false, true, false);
         pass(5000);
         assertThat(calls).hasSize(4);
@@ -168,8 +169,8 @@ class ProducerThrottleTest {
     void shouldNotThrottleForOneSlowSubscriberOfSeveral() {
         for (String queue : List.of("a", "b", "c")) {
             publisher.declares(queue, Map.of());
-            publisher.<Void>asks(reply -> publisher.client.bind(
-                    new io.sluicemq.api.session.BrokerSession.BindingSpec("amq.fanout", queue, false, "", Map.of()), reply))
+            publisher.<Void>asks(reply -> publisher.client.topology().bind(
+                    new TopologyOperations.BindingSpec("amq.fanout", queue, false, "", Map.of()), reply))
                     .result();
         }
         taker.consumes("a", 1);

@@ -23,11 +23,11 @@ class QueueDeclarationTest {
     private TestClient client = broker.connect(0);
 
     private RecordingCallback<QueueStatus> declare(QueueSpec queue, String exchange, String key) {
-        return client.asks(reply -> client.client.declareBoundQueue(queue, exchange, key, reply));
+        return client.asks(reply -> client.client.topology().declareBoundQueue(queue, exchange, key, reply));
     }
 
     private BindingStatus bound(String key) {
-        return client.<BindingStatus>asks(reply -> client.client.isBound("amq.topic", "q", key, reply)).result();
+        return client.<BindingStatus>asks(reply -> client.client.topology().isBound("amq.topic", "q", key, reply)).result();
     }
 
     @Test
@@ -56,7 +56,7 @@ class QueueDeclarationTest {
     void shouldDeclareAndBindNothingIfItCannotDoBoth() {
         assertThat(declare(QUEUE, "none", "a").error).isEqualTo(
                 new BrokerError.NotFound(BrokerError.Kind.EXCHANGE, "none", "/"));
-        RecordingCallback<QueueSpec> none = client.asks(reply -> client.client.describeQueue("q", reply));
+        RecordingCallback<QueueSpec> none = client.asks(reply -> client.client.topology().describeQueue("q", reply));
         assertThat(none.error).isEqualTo(new BrokerError.NotFound(BrokerError.Kind.QUEUE, "q", "/"));
         declare(QUEUE, "amq.topic", "a");
         QueueSpec other = new QueueSpec("q", true, false, false, Map.of("x-topic", "u"));
@@ -74,7 +74,7 @@ class QueueDeclarationTest {
 
     private static RecordingCallback<QueueStatus> declare(TestClient by, String name) {
         QueueSpec spec = new QueueSpec(name, true, false, false, Map.of());
-        return by.asks(reply -> by.client.declareQueue(spec, reply));
+        return by.asks(reply -> by.client.topology().declareQueue(spec, reply));
     }
 
     /** Redeclaring a queue does not count. */
@@ -93,7 +93,7 @@ class QueueDeclarationTest {
         anns = broker.connect(1, user("ann", 2));
         client = broker.connect(0);
         assertThat(declare(anns, "c").error).as("recovered from the journal").isEqualTo(refusal);
-        client.<Long>asks(reply -> client.client.deleteQueue("a", false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("a", false, false, reply)).result();
         declare(anns, "c").result();
 
         broker = broker.stopAndReopen();
@@ -109,22 +109,22 @@ class QueueDeclarationTest {
     void shouldDescribeWhatWasDeclared() {
         declare(QUEUE, "amq.topic", "a");
         QueueSpec exclusive = new QueueSpec("mine", false, true, false, Map.of());
-        client.<QueueStatus>asks(reply -> client.client.declareQueue(exclusive, reply));
+        client.<QueueStatus>asks(reply -> client.client.topology().declareQueue(exclusive, reply));
         ExchangeSpec exchange = new ExchangeSpec("ex", "headers", false, true, true, Map.of("k", "v"));
-        client.<Void>asks(reply -> client.client.declareExchange(exchange, reply));
-        assertThat(client.<QueueSpec>asks(reply -> client.client.describeQueue("q", reply)).result()).isEqualTo(QUEUE);
+        client.<Void>asks(reply -> client.client.topology().declareExchange(exchange, reply));
+        assertThat(client.<QueueSpec>asks(reply -> client.client.topology().describeQueue("q", reply)).result()).isEqualTo(QUEUE);
         TestClient second = broker.connect(1);
-        assertThat(second.<QueueSpec>asks(reply -> second.client.describeQueue("mine", reply)).result())
+        assertThat(second.<QueueSpec>asks(reply -> second.client.topology().describeQueue("mine", reply)).result())
                 .isEqualTo(exclusive);
-        assertThat(second.<ExchangeSpec>asks(reply -> second.client.describeExchange("ex", reply)).result())
+        assertThat(second.<ExchangeSpec>asks(reply -> second.client.topology().describeExchange("ex", reply)).result())
                 .isEqualTo(exchange);
-        RecordingCallback<ExchangeSpec> none = second.asks(reply -> second.client.describeExchange("none", reply));
+        RecordingCallback<ExchangeSpec> none = second.asks(reply -> second.client.topology().describeExchange("none", reply));
         assertThat(none.error).isEqualTo(new BrokerError.NotFound(BrokerError.Kind.EXCHANGE, "none", "/"));
     }
 
     private RecordingCallback<QueueStatus> declares(boolean durable, Map<String, Object> arguments) {
         return client.asks(
-                reply -> client.client.declareQueue(new QueueSpec("q", durable, false, false, arguments), reply));
+                reply -> client.client.topology().declareQueue(new QueueSpec("q", durable, false, false, arguments), reply));
     }
 
     @Test

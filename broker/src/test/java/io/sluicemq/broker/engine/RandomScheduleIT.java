@@ -9,8 +9,9 @@ import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
@@ -65,8 +66,8 @@ class RandomScheduleIT {
             for (int i = 0; i < 4; i++) {
                 String name = "q" + i;
                 first.declares(name, i == 3 ? Map.of("x-max-priority", 3) : Map.of());
-                first.<Void>asks(reply -> first.client.bind(
-                        new BrokerSession.BindingSpec("amq.fanout", name, false, "", Map.of()), reply))
+                first.<Void>asks(reply -> first.client.topology().bind(
+                        new BindingSpec("amq.fanout", name, false, "", Map.of()), reply))
                         .result();
             }
             for (int step = 0; step < STEPS; step++) {
@@ -106,7 +107,7 @@ class RandomScheduleIT {
                         }
                     }
                 }
-                case 7 -> client.<Delivery>asksLater(reply -> client.client.get(
+                case 7 -> client.<Delivery>asksLater(reply -> client.client.consumers().get(
                         "q" + random.nextInt(4), false, new io.sluicemq.api.Callback<>() {
                             @Override
                             public void onSuccess(Delivery delivery) {
@@ -121,7 +122,7 @@ class RandomScheduleIT {
                                 reply.onFailure(error);
                             }
                         }));
-                case 8 -> client.<BrokerSession.QueueStatus>asksLater(reply -> client.client.declareQueue(
+                case 8 -> client.<QueueStatus>asksLater(reply -> client.client.topology().declareQueue(
                         new QueueSpec("own" + random.nextInt(2), false, true, false, Map.of()), reply));
                 default -> settleSome();
             }
@@ -138,7 +139,7 @@ class RandomScheduleIT {
                         completed++;
                     }
                 };
-                int routed = client.client.publish(
+                int routed = client.client.producers().publish(
                         message(exchange, key, "m", random.nextInt(4), -1), completion);
                 assertThat(routed).isEqualTo(queues);
                 completion.seal();
@@ -163,7 +164,7 @@ class RandomScheduleIT {
                     "q" + random.nextInt(4), "tag", false, false, false, random.nextInt(4), shared,
                     random.nextInt(2), Map.of());
             consumers.add(consumer);
-            client.loop.execute(() -> client.client.subscribe(spec, consumer, new io.sluicemq.api.Callback<>() {
+            client.loop.execute(() -> client.client.consumers().subscribe(spec, consumer, new io.sluicemq.api.Callback<>() {
                 @Override
                 public void onSuccess(ConsumerHandle port) {
                     consumer.port = port;

@@ -150,7 +150,7 @@ class RecoveryScheduleIT {
             switch (random.nextInt(12)) {
                 case 0, 1, 2, 3 -> publish(client, host, "", queue, Set.of(queue));
                 case 4 -> publish(client, host, "amq.fanout", "", QUEUES.keySet());
-                case 5, 6 -> client.asksLater(reply -> client.client.get(queue, false, new RecordingCallback<>() {
+                case 5, 6 -> client.asksLater(reply -> client.client.consumers().get(queue, false, new RecordingCallback<>() {
                     @Override
                     public void onSuccess(Delivery delivery) {
                         if (delivery != null) {

@@ -7,6 +7,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -155,7 +156,7 @@ class ReliableDeadLetterTest {
         start(EXPIRING);
         publish(4);
 
-        assertThat(client.<Long>asks(reply -> client.client.deleteQueue("q", false, true, reply)).error())
+        assertThat(client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, true, reply)).error())
                 .isInstanceOf(BrokerError.NotEmpty.class);
         bind("dead", Map.of());
         assertDrains("dead", 0, 4);
@@ -216,7 +217,7 @@ class ReliableDeadLetterTest {
         Map<String, Object> arguments = Map.of("x-dead-letter-strategy", "exactly-once");
 
         assertThat(
-                client.<BrokerSession.QueueStatus>asks(reply -> client.declareDurable("p", arguments, reply)).error())
+                client.<QueueStatus>asks(reply -> client.declareDurable("p", arguments, reply)).error())
                 .isInstanceOf(BrokerError.InvalidArgument.class);
     }
 
@@ -260,7 +261,7 @@ class ReliableDeadLetterTest {
     }
 
     private void delete(String queue) {
-        client.<Long>asks(reply -> client.client.deleteQueue(queue, false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue(queue, false, false, reply)).result();
     }
 
     private void publish(int count) {

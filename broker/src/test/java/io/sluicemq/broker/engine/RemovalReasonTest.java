@@ -27,7 +27,7 @@ class RemovalReasonTest {
         client.settles(client.gets("q"), Delivery.Outcome.ACCEPTED);
         client.settles(client.gets("q"), Delivery.Outcome.REJECTED);
         client.settles(client.gets("q"), Delivery.Outcome.REQUEUED);
-        client.<Delivery>asks(reply -> client.client.get("q", true, reply));
+        client.<Delivery>asks(reply -> client.client.consumers().get("q", true, reply));
         client.does(queue::purge);
         client.publishes(TestBroker.persistent("", "q", "last"));
         client.does(queue::remove);

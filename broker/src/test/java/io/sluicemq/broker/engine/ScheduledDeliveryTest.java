@@ -217,7 +217,7 @@ class ScheduledDeliveryTest {
                 .notBefore(client.loop.currentTimeMillis() + 100));
         publishes("m", durable, 100);
         publishes("n", durable, 0);
-        assertThat(client.<Long>asks(reply -> client.client.purgeQueue("q", reply)).result()).isEqualTo(3);
+        assertThat(client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)).result()).isEqualTo(3);
         assertThat(broker.queue("q").delayed()).isZero();
         broker.advanceMillis(200);
         assertThat(client.depth("q")).isZero();
@@ -230,9 +230,9 @@ class ScheduledDeliveryTest {
     void shouldBeDeletedWithItsQueue(boolean durable) {
         client.declaresDurable("q", Map.of());
         publishes("m", durable, 100);
-        BrokerError error = client.<Long>asks(reply -> client.client.deleteQueue("q", false, true, reply)).error();
+        BrokerError error = client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, true, reply)).error();
         assertThat(error).isInstanceOf(BrokerError.NotEmpty.class);
-        client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result();
         broker.advanceMillis(200);
         assertNothingIsLeft();
     }

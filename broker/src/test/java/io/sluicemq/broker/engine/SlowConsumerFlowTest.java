@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.ConsumerSpec;
-import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.RedeliveryBackoff;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -68,8 +68,8 @@ class SlowConsumerFlowTest {
         at.periods(2);
         RecordingCallback<Void> held = at.publishesOne("s");
         assertThat(held.done).isFalse();
-        at.client.<Void>asks(reply -> at.client.client.unbind(
-                new BrokerSession.BindingSpec("amq.topic", "s", false, "stocks.*", Map.of()), reply)).result();
+        at.client.<Void>asks(reply -> at.client.client.topology().unbind(
+                new BindingSpec("amq.topic", "s", false, "stocks.*", Map.of()), reply)).result();
         at.period();
         assertThat(held.done).isTrue();
         assertThat(at.broker.counters().slowConsumers()).isZero();

@@ -3,7 +3,8 @@ package io.sluicemq.broker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.queue.Queue;
@@ -86,13 +87,13 @@ class SlowConsumerSettingsResolverProperties {
                 case 5 -> unbind(bound);
                 case 6 -> {
                     if (!exchange.startsWith("amq.")) {
-                        client.<Void>asks(reply -> client.client.deleteExchange(exchange, false, reply)).result();
+                        client.<Void>asks(reply -> client.client.topology().deleteExchange(exchange, false, reply)).result();
                         bindings.removeIf(each -> each.exchange.equals(exchange));
                     }
                 }
                 case 7 -> {
                     if (queues.remove(queue)) {
-                        client.<Long>asks(reply -> client.client.deleteQueue(queue, false, false, reply)).result();
+                        client.<Long>asks(reply -> client.client.topology().deleteQueue(queue, false, false, reply)).result();
                         bindings.removeIf(each -> each.queue.equals(queue));
                     }
                 }
@@ -105,23 +106,23 @@ class SlowConsumerSettingsResolverProperties {
                 client.declares(bound.queue, Map.of());
             }
             if (!bound.exchange.startsWith("amq.")) {
-                client.<Void>asks(reply -> client.client.declareExchange(
-                        new BrokerSession.ExchangeSpec(
+                client.<Void>asks(reply -> client.client.topology().declareExchange(
+                        new ExchangeSpec(
                                 bound.exchange, "topic", false, bound.exchange.equals("passing"), false, Map.of()),
                         reply)).result();
             }
-            client.<Void>asks(reply -> client.client.bind(spec(bound), reply)).result();
+            client.<Void>asks(reply -> client.client.topology().bind(spec(bound), reply)).result();
             bindings.add(bound);
         }
 
         private void unbind(Bound bound) {
             if (bindings.remove(bound)) {
-                client.<Void>asks(reply -> client.client.unbind(spec(bound), reply)).result();
+                client.<Void>asks(reply -> client.client.topology().unbind(spec(bound), reply)).result();
             }
         }
 
-        private static BrokerSession.BindingSpec spec(Bound bound) {
-            return new BrokerSession.BindingSpec(bound.exchange, bound.queue, false, bound.key, Map.of());
+        private static BindingSpec spec(Bound bound) {
+            return new BindingSpec(bound.exchange, bound.queue, false, bound.key, Map.of());
         }
 
         /** Each bit enables one rule. */

@@ -8,7 +8,8 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.turbo.TurboFilter;
 import ch.qos.logback.core.spi.FilterReply;
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
@@ -75,7 +76,7 @@ class SlowConsumerSettingsResolverTest {
         at.client.declares("other", Map.of());
         assertThat(at.broker.engine.context(0).periodicTasks.size() + at.broker.engine.context(1).periodicTasks.size())
                 .isEqualTo(1);
-        at.client.<Long>asks(reply -> at.client.client.deleteQueue("other", false, false, reply)).result();
+        at.client.<Long>asks(reply -> at.client.client.topology().deleteQueue("other", false, false, reply)).result();
         assertThat(at.broker.engine.context(0).periodicTasks.size() + at.broker.engine.context(1).periodicTasks.size())
                 .isZero();
     }
@@ -91,8 +92,8 @@ class SlowConsumerSettingsResolverTest {
 
         at.bind(queue, "stocks.us.*");
         at.period();
-        at.client.<Void>asks(reply -> at.client.client.unbind(
-                new BrokerSession.BindingSpec("amq.topic", queue, false, "stocks.us.*", Map.of()), reply)).result();
+        at.client.<Void>asks(reply -> at.client.client.topology().unbind(
+                new BindingSpec("amq.topic", queue, false, "stocks.us.*", Map.of()), reply)).result();
         at.periods(2);
         assertThat(consumer.tooSlow).as("no longer bound to a matching topic").isNull();
         at.bind(queue, "stocks.us.*");
@@ -126,15 +127,15 @@ class SlowConsumerSettingsResolverTest {
                 new TopicRule("a", count(SlowConsumerPolicy.NOTIFY, 10)),
                 new TopicRule("b", count(SlowConsumerPolicy.CYCLE, 1)),
                 new TopicRule("c", count(SlowConsumerPolicy.NOTIFY, 20))))));
-        at.client.<Void>asks(reply -> at.client.client.declareExchange(
-                new BrokerSession.ExchangeSpec("x", "topic", false, false, false, Map.of()), reply)).result();
+        at.client.<Void>asks(reply -> at.client.client.topology().declareExchange(
+                new ExchangeSpec("x", "topic", false, false, false, Map.of()), reply)).result();
         String queue = at.subscription(at.client, "c");
         for (String key : List.of("a", "b")) {
-            at.client.<Void>asks(reply -> at.client.client.bind(
-                    new BrokerSession.BindingSpec("x", queue, false, key, Map.of()), reply)).result();
+            at.client.<Void>asks(reply -> at.client.client.topology().bind(
+                    new BindingSpec("x", queue, false, key, Map.of()), reply)).result();
         }
         at.publish("amq.topic", "c", 5);
-        at.client.<Void>asks(reply -> at.client.client.deleteExchange("x", false, reply)).result();
+        at.client.<Void>asks(reply -> at.client.client.topology().deleteExchange("x", false, reply)).result();
         assertThat(at.client.depth(queue)).isEqualTo(5);
         assertThat(at.state(queue).queues().getFirst().consumerRule()).isEqualTo(count(SlowConsumerPolicy.NOTIFY, 20));
     }

@@ -4,8 +4,9 @@ import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -73,8 +74,8 @@ final class SlowConsumerTestBroker {
     }
 
     String subscription(TestClient of, String key) {
-        String queue = of.<BrokerSession.QueueStatus>asks(
-                reply -> of.client.declareQueue(new QueueSpec("", false, true, false, Map.of()), reply))
+        String queue = of.<QueueStatus>asks(
+                reply -> of.client.topology().declareQueue(new QueueSpec("", false, true, false, Map.of()), reply))
                 .result()
                 .name();
         bind(queue, key);
@@ -82,20 +83,20 @@ final class SlowConsumerTestBroker {
     }
 
     void bind(String queue, String key) {
-        client.<Void>asks(reply -> client.client.bind(toTopics(queue, key), reply)).result();
+        client.<Void>asks(reply -> client.client.topology().bind(toTopics(queue, key), reply)).result();
     }
 
     void unbind(String queue, String key) {
-        client.<Void>asks(reply -> client.client.unbind(toTopics(queue, key), reply)).result();
+        client.<Void>asks(reply -> client.client.topology().unbind(toTopics(queue, key), reply)).result();
     }
 
-    private static BrokerSession.BindingSpec toTopics(String queue, String key) {
-        return new BrokerSession.BindingSpec("amq.topic", queue, false, key, Map.of());
+    private static BindingSpec toTopics(String queue, String key) {
+        return new BindingSpec("amq.topic", queue, false, key, Map.of());
     }
 
     boolean exists(String queue) {
-        RecordingCallback<BrokerSession.QueueStatus> answer =
-                client.asks(reply -> client.client.findQueue(queue, reply));
+        RecordingCallback<QueueStatus> answer =
+                client.asks(reply -> client.client.topology().findQueue(queue, reply));
         return answer.error == null;
     }
 

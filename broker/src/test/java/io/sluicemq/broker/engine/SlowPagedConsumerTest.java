@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -40,7 +40,7 @@ class SlowPagedConsumerTest {
     private void publish(String exchange, String key, int count) {
         client.does(() -> {
             for (int i = 0; i < count; i++) {
-                client.client.publish(TestBroker.message(exchange, key, "m" + i, true, 0, Message.NO_TTL), null);
+                client.client.producers().publish(TestBroker.message(exchange, key, "m" + i, true, 0, Message.NO_TTL), null);
             }
         });
     }
@@ -74,8 +74,8 @@ class SlowPagedConsumerTest {
                 new SlowConsumerTopicRules(
                         List.of(new TopicRule("t", rule(SlowConsumerPolicy.DELETE, NONE, 60_000, NONE))));
         client.declaresDurable("s", Map.of());
-        client.<Void>asks(reply -> client.client.bind(
-                new BrokerSession.BindingSpec("amq.topic", "s", false, "t", Map.of()), reply)).result();
+        client.<Void>asks(reply -> client.client.topology().bind(
+                new BindingSpec("amq.topic", "s", false, "t", Map.of()), reply)).result();
         publish("amq.topic", "t", 3);
         advance(TimeUnit.SECONDS.toNanos(40));
         broker = broker.crashAndReopen();
@@ -100,8 +100,8 @@ class SlowPagedConsumerTest {
                 new SlowConsumerTopicRules(
                         List.of(new TopicRule("t", rule(SlowConsumerPolicy.DELETE, NONE, 60_000, NONE))));
         client.declaresDurable("s", Map.of("x-max-priority", 5));
-        client.<Void>asks(reply -> client.client.bind(
-                new BrokerSession.BindingSpec("amq.topic", "s", false, "t", Map.of()), reply)).result();
+        client.<Void>asks(reply -> client.client.topology().bind(
+                new BindingSpec("amq.topic", "s", false, "t", Map.of()), reply)).result();
         for (int priority : new int[] {2, 0, 5}) {
             client.publishesConfirmed(TestBroker.message(
                     "amq.topic", "t", "of " + priority, true, priority, Message.NO_TTL)).result();

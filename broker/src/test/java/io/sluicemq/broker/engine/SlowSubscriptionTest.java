@@ -9,8 +9,8 @@ import static io.sluicemq.broker.engine.SlowConsumerTestBroker.rule;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
-import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.testkit.LogCapture;
@@ -44,7 +44,7 @@ class SlowSubscriptionTest {
         assertThat(elsewhere.tooSlow).as("no setting matches its topic").isNull();
         acceptsAtOnce(elsewhere);
         at.client.does(() -> acceptAll(elsewhere));
-        at.client.<Long>asks(reply -> at.client.client.deleteQueue(other, false, false, reply)).result();
+        at.client.<Long>asks(reply -> at.client.client.topology().deleteQueue(other, false, false, reply)).result();
         assertThat(at.broker.counters().messageBytes()).isZero();
         assertThat(at.broker.counters().queues()).isZero();
     }
@@ -97,7 +97,7 @@ class SlowSubscriptionTest {
     @Test
     void shouldDeleteASharedSubscriptionOnlyWithTheLastOfItsConsumers() {
         at.topicRule("t", count(SlowConsumerPolicy.DELETE, 10));
-        String queue = at.client.<BrokerSession.QueueStatus>asks(reply -> at.client.client.declareQueue(
+        String queue = at.client.<QueueStatus>asks(reply -> at.client.client.topology().declareQueue(
                 new QueueSpec("shared", false, false, false, Map.of("x-expires", 60_000)), reply)).result().name();
         at.bind(queue, "t");
         TestConsumer slow = at.closingConsumer(at.client, queue, 12);

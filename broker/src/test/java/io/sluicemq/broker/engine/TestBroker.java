@@ -13,7 +13,9 @@ import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
@@ -248,28 +250,28 @@ class TestBroker {
         }
 
         String declares(String queue, Map<String, Object> arguments) {
-            return this.<BrokerSession.QueueStatus>asks(
-                    reply -> client.declareQueue(new QueueSpec(queue, false, false, false, arguments), reply))
+            return this.<QueueStatus>asks(
+                    reply -> client.topology().declareQueue(new QueueSpec(queue, false, false, false, arguments), reply))
                     .result()
                     .name();
         }
 
         void declaresDurable(String queue, Map<String, Object> arguments) {
-            this.<BrokerSession.QueueStatus>asks(reply -> declareDurable(queue, arguments, reply)).result();
+            this.<QueueStatus>asks(reply -> declareDurable(queue, arguments, reply)).result();
         }
 
-        void declareDurable(String queue, Map<String, Object> arguments, Callback<BrokerSession.QueueStatus> reply) {
-            client.declareQueue(new QueueSpec(queue, true, false, false, arguments), reply);
+        void declareDurable(String queue, Map<String, Object> arguments, Callback<QueueStatus> reply) {
+            client.topology().declareQueue(new QueueSpec(queue, true, false, false, arguments), reply);
         }
 
         void binds(String exchange, String queue) {
-            this.<Void>asks(reply -> client.bind(
-                    new BrokerSession.BindingSpec(exchange, queue, false, "", Map.of()), reply)).result();
+            this.<Void>asks(reply -> client.topology().bind(
+                    new BindingSpec(exchange, queue, false, "", Map.of()), reply)).result();
         }
 
         int publishes(Message message) {
             int[] routed = new int[1];
-            does(() -> routed[0] = client.publish(message, null));
+            does(() -> routed[0] = client.producers().publish(message, null));
             return routed[0];
         }
 
@@ -281,7 +283,7 @@ class TestBroker {
         /** Publishes from the client's loop and passes the result to the callback. */
         void publish(Message message, Callback<Void> reply) {
             Completion completion = completion(reply);
-            client.publish(message, completion);
+            client.producers().publish(message, completion);
             completion.seal();
         }
 
@@ -334,18 +336,18 @@ class TestBroker {
                     consumer.port = port;
                 }
             };
-            does(() -> client.subscribe(spec, consumer, answer));
+            does(() -> client.consumers().subscribe(spec, consumer, answer));
             answer.result();
             return consumer;
         }
 
         long depth(String queue) {
-            return this.<BrokerSession.QueueStatus>asks(reply -> client.findQueue(queue, reply)).result()
+            return this.<QueueStatus>asks(reply -> client.topology().findQueue(queue, reply)).result()
                     .readyMessages();
         }
 
         Delivery gets(String queue) {
-            return this.<Delivery>asks(reply -> client.get(queue, false, reply)).result();
+            return this.<Delivery>asks(reply -> client.consumers().get(queue, false, reply)).result();
         }
 
         void closes() {

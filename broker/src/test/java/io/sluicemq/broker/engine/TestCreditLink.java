@@ -29,7 +29,7 @@ final class TestCreditLink implements ProducerCredits.Listener {
         this.exchange = exchange;
         this.key = key;
         producer = new TestProducer(client.loop);
-        line = client.loop.call(() -> client.client.openCredit(exchange, key, producer, this));
+        line = client.loop.call(() -> client.client.producers().openCredit(exchange, key, producer, this));
     }
 
     /** Requests credit and runs the loops until idle; returns the immediate grant. */
@@ -60,7 +60,7 @@ final class TestCreditLink implements ProducerCredits.Listener {
             sentWithout++;
         }
         Completion completion = client.completion(reply);
-        client.client.publish(message, completion, producer);
+        client.client.producers().publish(message, completion, producer);
         completion.seal();
     }
 

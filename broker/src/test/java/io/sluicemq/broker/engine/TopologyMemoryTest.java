@@ -29,14 +29,14 @@ class TopologyMemoryTest {
     }
 
     private RecordingCallback<Void> bind(String exchange, String key, Map<String, Object> arguments) {
-        return client.asks(reply -> client.client.bind(new BindingSpec(exchange, "q", false, key, arguments), reply));
+        return client.asks(reply -> client.client.topology().bind(new BindingSpec(exchange, "q", false, key, arguments), reply));
     }
 
     private RecordingCallback<?> declare(String kind, String name) {
         return switch (kind) {
             case "queue" -> client.<QueueStatus>asks(reply -> client.declareDurable(name, Map.of(), reply));
             case "large queue" -> client.<QueueStatus>asks(reply -> client.declareDurable(name, LARGE, reply));
-            case "large exchange" -> client.<Void>asks(reply -> client.client
+            case "large exchange" -> client.<Void>asks(reply -> client.client.topology()
                     .declareExchange(new ExchangeSpec(name, "topic", true, true, false, LARGE), reply));
             case "large binding" -> bind("amq.headers", name, LARGE);
             case "nested binding" -> bind("amq.direct", name, Map.of("a", Collections.nCopies(2500, Map.of())));
@@ -74,11 +74,11 @@ class TopologyMemoryTest {
     @Test
     void shouldReleaseEverythingThatADeletionCascadesTo() {
         client.<QueueStatus>asks(
-                reply -> client.client.declareQueue(new QueueSpec("q", false, true, false, LARGE), reply)).result();
+                reply -> client.client.topology().declareQueue(new QueueSpec("q", false, true, false, LARGE), reply)).result();
         declare("large exchange", "auto-delete").result();
         bind("auto-delete", "a.*.#", LARGE).result();
         bind("amq.headers", "", Map.of("n", 1)).result();
-        client.<Void>asks(reply -> client.client
+        client.<Void>asks(reply -> client.client.topology()
                 .unbind(new BindingSpec("amq.headers", "q", false, "", Map.of("n", 1.0)), reply)).result();
         assertThat(used()).isPositive();
 

@@ -65,7 +65,7 @@ class TrafficHistoryTest {
         client.settles(client.gets("q"), Outcome.ACCEPTED);
         client.gets("q");
         intervals(1);
-        client.<Long>asks(reply -> client.client.purgeQueue("q", reply)).result();
+        client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)).result();
         intervals(2);
 
         List<String> expected = List.of("0 0 0 0 0", "5 0 0 5 0", "0 0 0 5 0", "0 2 1 3 1", "0 0 0 0 1", "0 0 0 0 1");
@@ -98,7 +98,7 @@ class TrafficHistoryTest {
         publish(tenant, "q", 2);
         intervals(1);
         publish(tenant, "q", 1);
-        tenant.<Long>asks(reply -> tenant.client.deleteQueue("q", false, false, reply)).result();
+        tenant.<Long>asks(reply -> tenant.client.topology().deleteQueue("q", false, false, reply)).result();
         intervals(1);
 
         assertThat(rows(admin.trafficHistory(List.of("shop")))).containsExactly("2 0 0 2 0", "1 0 0 0 0");

@@ -33,7 +33,7 @@ class TransactedReplyTest {
     private final TestClient requester = broker.connect(0);
     private final TestClient responder = broker.connect(1);
     private final TestConsumer replies = new TestConsumer(requester);
-    private final ReplyAddress address = requester.loop.call(() -> requester.client.openReplyAddress(replies));
+    private final ReplyAddress address = requester.loop.call(() -> requester.client.consumers().openReplyAddress(replies));
     private final BrokerSession.Transaction transaction = responder.client.beginTransaction();
     private final XaSession xa = responder.client.openXa();
 
@@ -74,7 +74,7 @@ class TransactedReplyTest {
         assertThat(replies.texts()).isEmpty();
         broker.resumeDisk();
         commit.result();
-        responder.<Long>asks(done -> responder.client.deleteQueue("q", false, false, done)).result();
+        responder.<Long>asks(done -> responder.client.topology().deleteQueue("q", false, false, done)).result();
         assertReceived("1", "2");
     }
 

@@ -7,8 +7,8 @@ import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.metrics.BrokerCounters;
@@ -62,7 +62,7 @@ class TransientPagingIT {
     private void publish(String queue, int from, int to, boolean durable, int priority, long ttlMillis) {
         producer.does(() -> {
             for (int i = from; i < to; i++) {
-                producer.client.publish(message("", queue, "m" + i + PADDING, durable, priority, ttlMillis), null);
+                producer.client.producers().publish(message("", queue, "m" + i + PADDING, durable, priority, ttlMillis), null);
             }
         });
     }
@@ -121,7 +121,7 @@ class TransientPagingIT {
     void shouldNotBlockPublishersWithoutConsumers(Kind kind) {
         QueueSpec spec = new QueueSpec(
                 "q", kind == Kind.DURABLE_QUEUE, kind == Kind.QUEUE_OF_ONE_CONNECTION, false, Map.of());
-        taker.<BrokerSession.QueueStatus>asks(reply -> taker.client.declareQueue(spec, reply)).result();
+        taker.<QueueStatus>asks(reply -> taker.client.topology().declareQueue(spec, reply)).result();
         boolean persistent = kind == Kind.PERSISTENT_IN_A_QUEUE_IN_MEMORY;
         for (int i = 0; i < 20_000; i += 400) {
             publish("q", i, i + 400, persistent, 0, Message.NO_TTL);
@@ -224,13 +224,13 @@ class TransientPagingIT {
             int first = from;
             producer.does(() -> {
                 for (int i = first; i < first + 200; i++) {
-                    producer.client.publish(message("amq.fanout", "", "m" + i + PADDING), null);
+                    producer.client.producers().publish(message("amq.fanout", "", "m" + i + PADDING), null);
                 }
             });
         }
         assertThat(producer.recoveredCalls).isEqualTo(producer.lowCalls);
         assertThat(drains(taker, "a", 7).texts()).isEqualTo(texts(0, 6000));
-        assertThat(producer.<Long>asks(reply -> producer.client.purgeQueue("b", reply)).result()).isEqualTo(6000);
+        assertThat(producer.<Long>asks(reply -> producer.client.topology().purgeQueue("b", reply)).result()).isEqualTo(6000);
         assertThat(drains(taker, "c", 0).texts()).isEqualTo(texts(0, 6000));
         assertNothingIsLeft();
     }
@@ -242,7 +242,7 @@ class TransientPagingIT {
         String tooLong = "x".repeat(5000);
         producer.does(() -> {
             for (int i = 0; i < 3000; i++) {
-                producer.client.publish(i % 100 == 50 ? message("", "q", i + tooLong) : small("q", i), null);
+                producer.client.producers().publish(i % 100 == 50 ? message("", "q", i + tooLong) : small("q", i), null);
             }
         });
         List<String> expected = IntStream.range(0, 3000)
@@ -259,7 +259,7 @@ class TransientPagingIT {
         producer.subscribes(new ConsumerSpec("q", "tag", false, false, true, 0, false, 0, Map.of()), consumer);
         producer.does(() -> {
             for (int i = 0; i < 4000; i++) {
-                producer.client.publish(new Message(TestBroker.TestFormat.INSTANCE, "", "q", List.of(), new byte[0],
+                producer.client.producers().publish(new Message(TestBroker.TestFormat.INSTANCE, "", "q", List.of(), new byte[0],
                         new byte[300], false, 0, Message.NO_TTL, producer.client), null);
             }
         });
@@ -404,7 +404,7 @@ class TransientPagingIT {
     @Test
     void shouldPurgeInTheMiddleOfAPageOut() {
         Queue queue = stoppedInTheMiddle();
-        assertThat(producer.<Long>asks(reply -> producer.client.purgeQueue("q", reply)).result()).isEqualTo(3000);
+        assertThat(producer.<Long>asks(reply -> producer.client.topology().purgeQueue("q", reply)).result()).isEqualTo(3000);
         assertThat(queue.residentMessages()).isZero();
         publish("q", 3000, 3100);
         broker.resumeDisk();
@@ -416,7 +416,7 @@ class TransientPagingIT {
     @Test
     void shouldDeleteInTheMiddleOfAPageOut() {
         stoppedInTheMiddle();
-        assertThat(producer.<Long>asks(reply -> producer.client.deleteQueue("q", false, false, reply)).result())
+        assertThat(producer.<Long>asks(reply -> producer.client.topology().deleteQueue("q", false, false, reply)).result())
                 .isEqualTo(3000);
         broker.resumeDisk();
         assertNothingIsLeft();
@@ -447,12 +447,12 @@ class TransientPagingIT {
         TestConsumer consumer = drains(taker, "q", 1);
         assertThat(consumer.texts()).isEqualTo(texts(0, 10));
         if (purge) {
-            assertThat(producer.<Long>asks(reply -> producer.client.purgeQueue("q", reply)).result()).isEqualTo(990);
+            assertThat(producer.<Long>asks(reply -> producer.client.topology().purgeQueue("q", reply)).result()).isEqualTo(990);
             publish("q", 1000, 1100);
             broker.resumeDisk();
             assertThat(consumer.texts().subList(10, 110)).isEqualTo(texts(1000, 1100));
         } else {
-            producer.<Long>asks(reply -> producer.client.deleteQueue("q", false, false, reply)).result();
+            producer.<Long>asks(reply -> producer.client.topology().deleteQueue("q", false, false, reply)).result();
             broker.resumeDisk();
             assertThat(consumer.cancelledFor).contains("deleted");
         }
@@ -598,9 +598,9 @@ class TransientPagingIT {
         taker.settlesAll(held, Outcome.REQUEUED);
         // Exhaust memory twice, so that requeued messages are paged out too.
         for (int i = 0; i < 2; i++) {
-            producer.does(() -> producer.client.addBufferedBytes(2 * BUDGET));
+            producer.does(() -> producer.client.producers().addBufferedBytes(2 * BUDGET));
             assertThat(broker.queue("q").residentMessages()).isLessThan(300);
-            producer.does(() -> producer.client.addBufferedBytes(-2 * BUDGET));
+            producer.does(() -> producer.client.producers().addBufferedBytes(-2 * BUDGET));
         }
         assertThat(producer.recoveredCalls).isEqualTo(producer.lowCalls);
         for (int i = 0; i < 6000; i++) {
@@ -628,9 +628,9 @@ class TransientPagingIT {
         producer.does(() -> {
             for (int i = 0; i < 3000; i++) {
                 boolean persistent = i % 10 == 3;
-                producer.client.publish(
+                producer.client.producers().publish(
                         message("", "q", "m" + i + PADDING, persistent, 0, Message.NO_TTL), null);
-                producer.client.publish(small("gone", i), null);
+                producer.client.producers().publish(small("gone", i), null);
                 if (persistent) {
                     durable.add("m" + i + PADDING);
                 }
@@ -700,7 +700,7 @@ class TransientPagingIT {
         assertThat(producer.depth("stays")).isZero();
         assertThat(producer.depth("dead")).isLessThan(50);
         broker.disk.failReads(false);
-        producer.<Long>asks(reply -> producer.client.purgeQueue("goes", reply)).result();
+        producer.<Long>asks(reply -> producer.client.topology().purgeQueue("goes", reply)).result();
         for (int i = 0; i < 3; i++) {
             broker.checkpoint();
             broker.advanceMillis(1000);
@@ -728,7 +728,7 @@ class TransientPagingIT {
             publish("goes", i, i + 19);
         }
         long first = broker.log().segmentUsage().getFirst().start();
-        producer.<Long>asks(reply -> producer.client.purgeQueue("goes", reply)).result();
+        producer.<Long>asks(reply -> producer.client.topology().purgeQueue("goes", reply)).result();
         for (int i = 0; i < 3; i++) {
             broker.checkpoint();
             broker.advanceMillis(2000);

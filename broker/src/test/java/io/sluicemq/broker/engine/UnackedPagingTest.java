@@ -132,7 +132,7 @@ class UnackedPagingTest {
         RecordingCallback<Void> rejected = client.settlesAll(hold("q").deliveries, Outcome.REJECTED);
         assertThat(rejected.done).isFalse();
         assertBounded();
-        client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result();
         broker.checkpoint();
         broker.advanceMillis(2000);
 
@@ -164,7 +164,7 @@ class UnackedPagingTest {
         }
         assertBounded();
 
-        client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result();
         assertThat(broker.messageBytes()).isEqualTo((long) COUNT * Message.OVERHEAD_BYTES);
         client.settlesAll(taken, Outcome.REQUEUED).result();
         assertNothingIsLeft();
@@ -189,8 +189,8 @@ class UnackedPagingTest {
         numbers.forEach(number -> client.publishes(numbered("q", number, false).notBefore(due)));
         assertThat(broker.retainedRecords()).isZero();
 
-        client.does(() -> client.client.addBufferedBytes(BUDGET));
-        client.does(() -> client.client.addBufferedBytes(-BUDGET));
+        client.does(() -> client.client.producers().addBufferedBytes(BUDGET));
+        client.does(() -> client.client.producers().addBufferedBytes(-BUDGET));
         assertThat(broker.messageBytes()).isLessThan(PADDING.length());
 
         broker.advanceMillis(100);
@@ -225,7 +225,7 @@ class UnackedPagingTest {
             client.publishes(numbered("dead", i, true));
         }
         assertThat(broker.engine.context(1).journalBackpressure.isParking()).isTrue();
-        client.does(() -> client.client.addBufferedBytes(BUDGET));
+        client.does(() -> client.client.producers().addBufferedBytes(BUDGET));
         long before = broker.messageBytes();
 
         hold("q");
@@ -238,7 +238,7 @@ class UnackedPagingTest {
     void shouldServeOtherConsumersWhileSocketsAreStalled() {
         publish(true);
         publish(true);
-        client.does(() -> client.client.addBufferedBytes(2 * BUDGET));
+        client.does(() -> client.client.producers().addBufferedBytes(2 * BUDGET));
         // More than 4 MiB in total. On low memory, each window takes one message.
         int stalled = 300;
         for (int i = 0; i < stalled; i++) {
@@ -263,7 +263,7 @@ class UnackedPagingTest {
 
         ALL.forEach(number -> assertThat(bodies.get(number)).isEqualTo(numbered("q", number, durable).body()));
         assertThat(consumer.deliveries).hasSize(COUNT).allMatch(each -> each.deliveryCount() == 0);
-        client.<Long>asks(reply -> client.client.deleteQueue("q", false, false, reply)).result();
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result();
         assertThat(broker.messageBytes()).isEqualTo((long) COUNT * Message.OVERHEAD_BYTES);
     }
 
@@ -273,7 +273,7 @@ class UnackedPagingTest {
         TestConsumer consumer = hold("q");
         broker.pauseDisk();
         client.settlesAll(consumer.deliveries, Outcome.REJECTED);
-        RecordingCallback<Long> deleted = client.asks(reply -> client.client.deleteQueue("q", false, false, reply));
+        RecordingCallback<Long> deleted = client.asks(reply -> client.client.topology().deleteQueue("q", false, false, reply));
         for (int i = 0; i < 10; i++) {
             broker.stepWriter();
         }
@@ -317,7 +317,7 @@ class UnackedPagingTest {
     @Test
     void shouldNotReferencePurgedOrPagedOutBodies() {
         WeakReference<byte[]> purged = publishExpiring("dead", "small");
-        client.<Long>asks(reply -> client.client.purgeQueue("dead", reply)).result();
+        client.<Long>asks(reply -> client.client.topology().purgeQueue("dead", reply)).result();
         WeakReference<byte[]> unacked = publishExpiring("q", 0 + PADDING);
         TestConsumer consumer = hold("q");
         publish(false);

@@ -54,7 +54,7 @@ class UndeliverableHereTest {
         }
         assertThat(only.deliveries).hasSize(20);
         assertThat(client.depth("q")).isEqualTo(10);
-        client.<Long>asks(reply -> client.client.purgeQueue("q", reply)).result();
+        client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)).result();
         publishes("more");
         assertThat(only.deliveries).hasSize(21);
     }

@@ -129,7 +129,7 @@ class XaTransactionTest {
         assertThat(broker.counters().unsettledMessages()).isZero();
         assertThat(broker.engine.context(0).memory.budget().xaMemory().used()).isZero();
         for (String queue : List.of("a", "b", "in")) { // an empty paged index also uses memory
-            client.<Long>asks(reply -> client.client.deleteQueue(queue, false, false, reply)).result();
+            client.<Long>asks(reply -> client.client.topology().deleteQueue(queue, false, false, reply)).result();
         }
         assertThat(broker.messageBytes()).isZero();
     }
@@ -409,7 +409,7 @@ class XaTransactionTest {
     void shouldCompleteABranchWhoseQueuesWereDeleted(boolean commit, boolean restart) {
         prepare(SETUP);
         for (String queue : List.of("a", "in")) {
-            client.<Long>asks(reply -> client.client.deleteQueue(queue, false, false, reply)).result();
+            client.<Long>asks(reply -> client.client.topology().deleteQueue(queue, false, false, reply)).result();
             client.declaresDurable(queue, Map.of());
         }
         broker.checkpoint();

@@ -8,6 +8,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.topology.TopologyOperations.BindingStatus;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.config.BrokerConfig;
@@ -193,7 +194,7 @@ final class SimulatedBroker {
         Map<QueueModel, List<Long>> taken = new LinkedHashMap<>();
         for (QueueModel queue : queues) {
             QueueStatus status = this.<QueueStatus>call(
-                    "the state of " + queue, callback -> client.findQueue(queue.name, callback));
+                    "the state of " + queue, callback -> client.topology().findQueue(queue.name, callback));
             if (status != null) {
                 taken.put(queue, new ArrayList<>());
             }
@@ -220,9 +221,9 @@ final class SimulatedBroker {
         }
         for (QueueModel queue : taken.keySet()) {
             String exchange = queue.temporary ? BrokerModel.TEMPORARY_EXCHANGE : BrokerModel.EXCHANGE;
-            BrokerSession.BindingStatus bound = this.<BrokerSession.BindingStatus>call(
-                    "a binding query", callback -> client.isBound(exchange, queue.name, null, callback));
-            contents.found(queue.name, taken.get(queue), bound == BrokerSession.BindingStatus.YES);
+            BindingStatus bound = this.<BindingStatus>call(
+                    "a binding query", callback -> client.topology().isBound(exchange, queue.name, null, callback));
+            contents.found(queue.name, taken.get(queue), bound == BindingStatus.YES);
         }
         return contents;
     }
@@ -233,7 +234,7 @@ final class SimulatedBroker {
         for (QueueModel queue : queues) {
             if (contents.has(queue)) {
                 this.<Long>call(
-                        "the deletion of " + queue, callback -> client.deleteQueue(queue.name, false, false, callback));
+                        "the deletion of " + queue, callback -> client.topology().deleteQueue(queue.name, false, false, callback));
             }
         }
         this.<Void>call("a close", client::close);
@@ -245,7 +246,7 @@ final class SimulatedBroker {
     }
 
     private Delivery get(BrokerSession client, QueueModel queue) {
-        return this.<Delivery>call("a get from " + queue, callback -> client.get(queue.name, true, callback));
+        return this.<Delivery>call("a get from " + queue, callback -> client.consumers().get(queue.name, true, callback));
     }
 
     /** Checks that empty queues retain no memory or journal records. */

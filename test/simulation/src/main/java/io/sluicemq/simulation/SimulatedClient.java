@@ -258,7 +258,7 @@ final class SimulatedClient implements SessionListener {
 
     /** @param channel null if the run has no limits, so that any producer will do */
     private void publish(SimulatedDestination target, SimulatedProducer channel) {
-        if (low && random.nextInt(20) > 0 || client.congested(() -> {}) || channels.isFull(channel)) {
+        if (low && random.nextInt(20) > 0 || client.producers().congested(() -> {}) || channels.isFull(channel)) {
             return;
         }
         SimulatedProducerLink link = links.get(channel);
@@ -279,7 +279,7 @@ final class SimulatedClient implements SessionListener {
         if (link != null) {
             link.sends();
         }
-        int found = client.publish(message, completion, producer);
+        int found = client.producers().publish(message, completion, producer);
         routed(target, sent, found);
         channels.published(channel, sent, before);
         if (confirms) {
@@ -487,7 +487,7 @@ final class SimulatedClient implements SessionListener {
             receivers.add(receiver);
             receiver.begins();
             PendingCommand command = simulation.command("a subscription of " + name + " to " + queue);
-            client.subscribe(
+            client.consumers().subscribe(
                     new ConsumerSpec(
                             queue.name, "tag", settles, false, false, prefetch,
                             receiver.limited ? CreditMode.LIMIT : shared ? CreditMode.SHARED : CreditMode.NONE,
@@ -578,7 +578,7 @@ final class SimulatedClient implements SessionListener {
             SimulatedConsumer receiver = new SimulatedConsumer(this, queue, settles, false, 0);
             receiver.begins();
             PendingCommand command = simulation.command("a get of " + name + " from " + queue);
-            client.get(queue.name, settles, new Callback<>() {
+            client.consumers().get(queue.name, settles, new Callback<>() {
                 @Override
                 public void onSuccess(Delivery delivery) {
                     command.onResponse();
@@ -767,7 +767,7 @@ final class SimulatedClient implements SessionListener {
     void counts(Map<String, Long> into) {
         later(() -> receivers.stream().map(receiver -> receiver.queue).distinct()
                 .filter(queue -> queue.existence == QueueModel.Existence.YES)
-                .forEach(queue -> client.findQueue(queue.name, new ExpectedResponse<>(
+                .forEach(queue -> client.topology().findQueue(queue.name, new ExpectedResponse<>(
                         "the state of " + queue, status -> into.put(queue.name, status.readyMessages())))));
     }
 

@@ -19,7 +19,7 @@ final class SimulatedProducerLink implements ProducerCredits.Listener {
             SimulatedProducer channel) {
         this.loop = loop;
         this.name = channel + " to '" + exchange + "' '" + key + "'";
-        this.credits = client.openCredit(exchange, key, channel, this);
+        this.credits = client.producers().openCredit(exchange, key, channel, this);
     }
 
     /** Requests credit unless a request is pending. */

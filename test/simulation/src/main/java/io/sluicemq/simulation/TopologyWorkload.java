@@ -1,6 +1,8 @@
 package io.sluicemq.simulation;
 
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.List;
 import java.util.Map;
 
@@ -20,7 +22,7 @@ final class TopologyWorkload {
                 return;
             }
             queue.takerBegins();
-            peer.client().purgeQueue(queue.name,
+            peer.client().topology().purgeQueue(queue.name,
                     peer.new ExpectedResponse<>("the purge of " + queue, count -> queue.takers--));
         });
     }
@@ -28,11 +30,11 @@ final class TopologyWorkload {
     /** Declares the permanent exchanges and queues. */
     void declaresAll() {
         peer.later(() -> {
-            peer.client().declareExchange(
-                    new BrokerSession.ExchangeSpec(BrokerModel.EXCHANGE, "fanout", true, false, false, Map.of()),
+            peer.client().topology().declareExchange(
+                    new ExchangeSpec(BrokerModel.EXCHANGE, "fanout", true, false, false, Map.of()),
                     peer.new ExpectedResponse<>("an exchange", result -> {}));
-            peer.client().declareExchange(
-                    new BrokerSession.ExchangeSpec(BrokerModel.TEMPORARY_EXCHANGE, "topic", true, false, false,
+            peer.client().topology().declareExchange(
+                    new ExchangeSpec(BrokerModel.TEMPORARY_EXCHANGE, "topic", true, false, false,
                             Map.of()),
                     peer.new ExpectedResponse<>("an exchange", result -> {}));
             for (QueueModel queue : peer.ledger.queues.values()) {
@@ -47,16 +49,16 @@ final class TopologyWorkload {
     }
 
     private void declare(QueueModel queue) {
-        peer.client().declareQueue(
-                new BrokerSession.QueueSpec(queue.name, queue.durable, false, false, queue.arguments),
+        peer.client().topology().declareQueue(
+                new QueueSpec(queue.name, queue.durable, false, false, queue.arguments),
                 peer.new ExpectedResponse<>("the declaration of " + queue,
                         status -> queue.existence = QueueModel.Existence.YES));
     }
 
     private void bind(QueueModel queue, String exchange, String key) {
         queue.changing = true;
-        peer.client().bind(
-                new BrokerSession.BindingSpec(exchange, queue.name, false, key, Map.of()),
+        peer.client().topology().bind(
+                new BindingSpec(exchange, queue.name, false, key, Map.of()),
                 peer.new ExpectedResponse<>("the binding of " + queue, result -> {
                     queue.bound = true;
                     queue.changing = false;
@@ -93,7 +95,7 @@ final class TopologyWorkload {
         queue.bound = false;
         List<QueuedMessageModel> before = List.copyOf(queue.copies.values());
         before.forEach(copy -> copy.mayBeGone = true);
-        peer.client().deleteQueue(queue.name, false, false,
+        peer.client().topology().deleteQueue(queue.name, false, false,
                 peer.new ExpectedResponse<>("the deletion of " + queue, count -> peer.ledger.deleted(queue, before)));
     }
 }

@@ -32,7 +32,7 @@ final class AlternateExchangeDrain {
     }
 
     void nextBatch() {
-        broker.findQueue(queue, session.request(id, status -> {
+        broker.topology().findQueue(queue, session.request(id, status -> {
             remaining = Math.min(remaining, status.readyMessages());
             if (remaining == 0) {
                 done.run();
@@ -52,7 +52,7 @@ final class AlternateExchangeDrain {
 
     private void fetch() {
         if (session.isOpen() && remaining > 0 && remainingBeforeBatch - remaining < BATCH_MESSAGES) {
-            broker.get(queue, false, Callback.<@Nullable Delivery>of(this::onFetched, error -> {
+            broker.consumers().get(queue, false, Callback.<@Nullable Delivery>of(this::onFetched, error -> {
                 session.fail(id, error);
                 endBatch();
             }));

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp010;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.BindingStatus;
@@ -40,7 +41,7 @@ final class TopologyCommands {
     TopologyCommands(Amqp010Session session, BrokerSession broker) {
         this.session = session;
         this.broker = broker;
-        this.locks = broker.newQueueLocks();
+        this.locks = broker.topology().newQueueLocks();
     }
 
     void releaseLocks() {
@@ -54,7 +55,7 @@ final class TopologyCommands {
     void declareExchange(long id, EncodedStruct command) {
         String name = command.text("exchange");
         if (command.has("passive") || name.isEmpty()) {
-            broker.findExchange(name, completing(id));
+            broker.topology().findExchange(name, completing(id));
             return;
         }
         ExchangeSpec spec = new ExchangeSpec(
@@ -66,25 +67,25 @@ final class TopologyCommands {
                 arguments(command, ALTERNATE));
         if (mayDeclare(id, command, name, exchangeExists(name))) {
             Predicate<String> mustMatch = each -> each.equals("type") || spec.arguments().containsKey(each);
-            broker.declareExchange(spec, declaring(id, mustMatch, () -> session.complete(id)));
+            broker.topology().declareExchange(spec, declaring(id, mustMatch, () -> session.complete(id)));
         }
     }
 
     void deleteExchange(long id, EncodedStruct command) {
-        broker.deleteExchange(command.text("exchange"), command.has("if-unused"), completing(id));
+        broker.topology().deleteExchange(command.text("exchange"), command.has("if-unused"), completing(id));
     }
 
     void queryExchange(long id, EncodedStruct command) {
         StructBuilder result = StructType.EXCHANGE_QUERY_RESULT.builder();
         Consumer<ExchangeSpec> found = spec -> session.respond(
                 id, result.set("type", spec.type()).set("durable", spec.durable()).set("arguments", spec.arguments()));
-        broker.describeExchange(
+        broker.topology().describeExchange(
                 command.text("name"),
                 session.commands().request(found, _ -> session.respond(id, result.set("not-found", true))));
     }
 
     private boolean exchangeExists(String name) {
-        return broker.checkExchange(name) != BrokerSession.NO_EXCHANGE;
+        return broker.producers().checkExchange(name) != ProducerOperations.NO_EXCHANGE;
     }
 
     // ---- bindings
@@ -92,21 +93,21 @@ final class TopologyCommands {
     void bind(long id, EncodedStruct command) {
         BindingSpec binding = binding(command, command.map("arguments").decodeAsFields());
         if (binding.source().isEmpty() && binding.routingKey().equals(binding.destination())) {
-            broker.findQueue(binding.destination(), completing(id)); // every queue has this binding
+            broker.topology().findQueue(binding.destination(), completing(id)); // every queue has this binding
         } else {
-            broker.bind(binding, completing(id));
+            broker.topology().bind(binding, completing(id));
         }
     }
 
     /** The command has no arguments, so it removes all bindings with the key. */
     void unbind(long id, EncodedStruct command) {
         BindingSpec like = binding(command, Map.of());
-        broker.findBindings(like, session.request(id, found -> {
+        broker.topology().findBindings(like, session.request(id, found -> {
             // Without a match, the broker still checks that the queue and the exchange exist.
             List<BindingSpec> bindings = found.isEmpty() ? List.of(like) : found;
             Set<BindingSpec> remaining = new HashSet<>(bindings);
             for (BindingSpec binding : bindings) {
-                broker.unbind(binding, session.<@Nullable Void>request(id, _ -> {
+                broker.topology().unbind(binding, session.<@Nullable Void>request(id, _ -> {
                     if (remaining.remove(binding) && remaining.isEmpty()) {
                         session.complete(id);
                     }
@@ -138,17 +139,17 @@ final class TopologyCommands {
                 queryArguments(id, wanted, result);
             }
         };
-        broker.isBound(wanted.source(), queue, null, session.request(id, status -> {
+        broker.topology().isBound(wanted.source(), queue, null, session.request(id, status -> {
             result.set("queue-not-matched", queue != null && status != BindingStatus.YES);
-            broker.isBound(wanted.source(), status == BindingStatus.YES ? queue : null, key,
+            broker.topology().isBound(wanted.source(), status == BindingStatus.YES ? queue : null, key,
                     session.request(id, onKey));
         }));
     }
 
     /** Qpid JMS deletes a durable subscription unless its selector and no-local flag match. */
     private void queryArguments(long id, BindingSpec wanted, StructBuilder result) {
-        broker.describeQueue(wanted.destination(),
-                session.request(id, queue -> broker.findBindings(wanted, session.request(id, found -> {
+        broker.topology().describeQueue(wanted.destination(),
+                session.request(id, queue -> broker.topology().findBindings(wanted, session.request(id, found -> {
                     boolean matched = found.stream().anyMatch(each -> hasArguments(each, queue, wanted.arguments()));
                     session.respond(id, result.set("args-not-matched", !matched));
                 }))));
@@ -170,7 +171,7 @@ final class TopologyCommands {
             throw new MalformedInputException("queue.declare requires a queue name");
         }
         if (command.has("passive")) {
-            broker.findQueue(name, completing(id));
+            broker.topology().findQueue(name, completing(id));
             return;
         }
         Map<String, @Nullable Object> arguments = arguments(command, DEAD_LETTER_EXCHANGE);
@@ -183,13 +184,13 @@ final class TopologyCommands {
             Runnable done = command.has("exclusive") && !exclusive
                     ? () -> locks.lock(name, completing(id))
                     : () -> session.complete(id);
-            broker.declareQueue(spec, declaring(id, mustMatch, done));
+            broker.topology().declareQueue(spec, declaring(id, mustMatch, done));
         }
     }
 
     void deleteQueue(long id, EncodedStruct command) {
         String name = command.text("queue");
-        broker.describeQueue(name, session.commands().request(
+        broker.topology().describeQueue(name, session.commands().request(
                 spec -> deleteQueue(id, command, spec.arguments().containsKey(DEAD_LETTER_EXCHANGE)),
                 _ -> deleteQueue(id, command, false)));
     }
@@ -212,7 +213,7 @@ final class TopologyCommands {
                 session.fail(id, error);
             }
         });
-        broker.deleteQueue(name, command.has("if-unused"), reroute || command.has("if-empty"), callback);
+        broker.topology().deleteQueue(name, command.has("if-unused"), reroute || command.has("if-empty"), callback);
     }
 
     /** Returns whether this session is deleting the queue, so that the end of its subscriptions is no error. */
@@ -221,7 +222,7 @@ final class TopologyCommands {
     }
 
     void purgeQueue(long id, EncodedStruct command) {
-        broker.purgeQueue(command.text("queue"), completing(id));
+        broker.topology().purgeQueue(command.text("queue"), completing(id));
     }
 
     /** The result is empty for a missing queue, and has no counts for another connection's exclusive queue. */
@@ -238,9 +239,9 @@ final class TopologyCommands {
                     .set("exclusive", spec.exclusive())
                     .set("auto-delete", spec.autoDelete())
                     .set("arguments", spec.arguments());
-            broker.findQueue(name, session.commands().request(counted, unavailable));
+            broker.topology().findQueue(name, session.commands().request(counted, unavailable));
         };
-        broker.describeQueue(name, session.commands().request(found, unavailable));
+        broker.topology().describeQueue(name, session.commands().request(found, unavailable));
     }
 
     // ---- common

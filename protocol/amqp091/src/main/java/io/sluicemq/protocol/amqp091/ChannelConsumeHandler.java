@@ -115,7 +115,7 @@ final class ChannelConsumeHandler {
         } else if (replies != null) {
             precondition(MethodId.BASIC_CONSUME, "reply consumer already set");
         } else {
-            replies = new DirectReplyToConsumer(this, connection.session(), tag);
+            replies = new DirectReplyToConsumer(this, connection.session().consumers(), tag);
             if (!method.noWait()) {
                 FrameEncoder.basicConsumeOk(connection.out(), channel.number(), tag.value());
             }
@@ -148,7 +148,7 @@ final class ChannelConsumeHandler {
                 method.arguments());
         consumers.put(tag.value(), consumer);
         connection
-                .session()
+                .session().consumers()
                 .subscribe(
                         spec,
                         consumer,
@@ -464,7 +464,7 @@ final class ChannelConsumeHandler {
 
     void get(ChannelMethod.BasicGet method, String queue) {
         connection
-                .session()
+                .session().consumers()
                 .get(
                         queue,
                         method.noAck(),

@@ -4,9 +4,10 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
@@ -185,7 +186,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     private void publish(Message message) {
         if (mandatory && channel.transaction() == null && isReply(message)) {
             // Only the requester's event loop knows whether the reply consumer still exists.
-            connection.session().findReplyAddress(
+            connection.session().consumers().findReplyAddress(
                     message.routingKey(), channel.<Boolean>request(MethodId.BASIC_PUBLISH, open -> {
                         if (open) {
                             send(message);
@@ -200,7 +201,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     }
 
     private static boolean isReply(Message message) {
-        return message.exchange().isEmpty() && message.routingKey().startsWith(BrokerSession.ReplyAddress.PREFIX);
+        return message.exchange().isEmpty() && message.routingKey().startsWith(ReplyAddress.PREFIX);
     }
 
     /** Confirms a publish that has nothing to wait for. */
@@ -234,14 +235,14 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
             return;
         }
         switch (queues) {
-            case BrokerSession.INTERNAL_EXCHANGE -> fail(
+            case ProducerOperations.INTERNAL_EXCHANGE -> fail(
                     ReplyCode.ACCESS_REFUSED,
                     "cannot publish to internal "
                             + Amqp091ErrorMapper.describe(Kind.EXCHANGE, message.exchange(), connection.virtualHost()));
-            case BrokerSession.NO_EXCHANGE, BrokerSession.NO_ACCESS ->
+            case ProducerOperations.NO_EXCHANGE, ProducerOperations.NO_ACCESS ->
                 channel.fail(Amqp091ErrorMapper.of(producer.refusal(queues, message), MethodId.BASIC_PUBLISH));
-            case BrokerSession.MATCHING_LIMIT ->
-                fail(ReplyCode.PRECONDITION_FAILED, BrokerSession.MATCHING_LIMIT_REASON);
+            case ProducerOperations.MATCHING_LIMIT ->
+                fail(ReplyCode.PRECONDITION_FAILED, ProducerOperations.MATCHING_LIMIT_REASON);
             default -> unroutable(message, transaction);
         }
     }

@@ -4,6 +4,9 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.BindingStatus;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ChannelMethod;
@@ -59,9 +62,9 @@ final class ChannelTopologyHandler {
             return;
         }
         if (method.passive()) {
-            session().findExchange(name, channel.request(MethodId.EXCHANGE_DECLARE, found -> exchangeDeclared(method)));
+            session().topology().findExchange(name, channel.request(MethodId.EXCHANGE_DECLARE, found -> exchangeDeclared(method)));
         } else if (name.startsWith(RESERVED_PREFIX)) {
-            session().findExchange(
+            session().topology().findExchange(
                     name,
                     channel.<Void>request(MethodId.EXCHANGE_DECLARE, found -> createExchange(method))
                             .onFailure(error -> rejectIfReserved(
@@ -72,14 +75,14 @@ final class ChannelTopologyHandler {
     }
 
     private void createExchange(ChannelMethod.ExchangeDeclare method) {
-        BrokerSession.ExchangeSpec spec = new BrokerSession.ExchangeSpec(
+        ExchangeSpec spec = new ExchangeSpec(
                 method.exchange(),
                 method.type(),
                 method.durable(),
                 method.autoDelete(),
                 method.internal(),
                 method.arguments());
-        session().declareExchange(spec, channel.request(MethodId.EXCHANGE_DECLARE, done -> exchangeDeclared(method)));
+        session().topology().declareExchange(spec, channel.request(MethodId.EXCHANGE_DECLARE, done -> exchangeDeclared(method)));
     }
 
     private void exchangeDeclared(ChannelMethod.ExchangeDeclare method) {
@@ -97,7 +100,7 @@ final class ChannelTopologyHandler {
             refuse(MethodId.EXCHANGE_DELETE, "deletion of system " + describe(Kind.EXCHANGE, name) + " not allowed");
             return;
         }
-        session().deleteExchange(
+        session().topology().deleteExchange(
                 name,
                 method.ifUnused(),
                 channel.<Void>request(MethodId.EXCHANGE_DELETE, done -> exchangeDeleted(method))
@@ -131,14 +134,14 @@ final class ChannelTopologyHandler {
     }
 
     void bound(ChannelMethod.ExchangeBound method) {
-        session().isBound(
+        session().topology().isBound(
                 method.exchange(),
                 method.queue().isEmpty() ? null : method.queue(),
                 method.routingKey().isEmpty() ? null : method.routingKey(),
                 channel.request(MethodId.EXCHANGE_BOUND, result -> bound(result, method)));
     }
 
-    private void bound(BrokerSession.BindingStatus result, ChannelMethod.ExchangeBound method) {
+    private void bound(BindingStatus result, ChannelMethod.ExchangeBound method) {
         int code = switch (result) {
             case YES -> BOUND_OK;
             case NO_EXCHANGE -> 1;
@@ -174,10 +177,10 @@ final class ChannelTopologyHandler {
         } else if (method.passive()) {
             String queue = resolveQueue(name, MethodId.QUEUE_DECLARE);
             if (queue != null) {
-                session().findQueue(queue, channel.request(MethodId.QUEUE_DECLARE, status -> declared(status, method)));
+                session().topology().findQueue(queue, channel.request(MethodId.QUEUE_DECLARE, status -> declared(status, method)));
             }
         } else if (name.startsWith(RESERVED_PREFIX)) {
-            session().findQueue(
+            session().topology().findQueue(
                     name,
                     channel.<QueueStatus>request(MethodId.QUEUE_DECLARE, found -> createQueue(method))
                             .onFailure(error -> rejectIfReserved(error, Kind.QUEUE, name, MethodId.QUEUE_DECLARE)));
@@ -189,14 +192,14 @@ final class ChannelTopologyHandler {
     private void createQueue(ChannelMethod.QueueDeclare method) {
         // Qpid JMS declares durable subscriptions as durable and exclusive, but they must outlive the connection.
         boolean subscription = method.durable() && method.exclusive() && connection.peer().qpidJms();
-        BrokerSession.QueueSpec spec = new BrokerSession.QueueSpec(
+        QueueSpec spec = new QueueSpec(
                 method.queue(),
                 method.durable(),
                 method.exclusive() && !subscription,
                 method.autoDelete(),
                 method.arguments());
         Consumer<QueueStatus> done = status -> declared(status, method);
-        session().declareQueue(
+        session().topology().declareQueue(
                 spec, channel.request(method.id(), done).onFailure(error -> qpid().onDeclareFailed(spec, error, done)));
     }
 
@@ -219,7 +222,7 @@ final class ChannelTopologyHandler {
             declared(new QueueStatus(name, 0, 1), method);
             return;
         }
-        session().findReplyAddress(name, channel.request(MethodId.QUEUE_DECLARE, exists -> {
+        session().consumers().findReplyAddress(name, channel.request(MethodId.QUEUE_DECLARE, exists -> {
             if (exists) {
                 declared(new QueueStatus(name, 0, 1), method);
             } else {
@@ -265,7 +268,7 @@ final class ChannelTopologyHandler {
         if (queue == null) {
             return;
         }
-        session().purgeQueue(queue, channel.request(MethodId.QUEUE_PURGE, count -> {
+        session().topology().purgeQueue(queue, channel.request(MethodId.QUEUE_PURGE, count -> {
             if (!method.noWait()) {
                 FrameEncoder.queuePurgeOk(connection.out(), channel.number(), count);
             }
@@ -277,7 +280,7 @@ final class ChannelTopologyHandler {
         if (queue == null) {
             return;
         }
-        session().deleteQueue(
+        session().topology().deleteQueue(
                 queue,
                 method.ifUnused(),
                 method.ifEmpty(),
@@ -295,13 +298,13 @@ final class ChannelTopologyHandler {
 
     private void bind(BindingSpec binding, int method, Runnable done) {
         if (!rejectIfDefault(binding, method)) {
-            session().bind(binding, channel.request(method, bound -> done.run()));
+            session().topology().bind(binding, channel.request(method, bound -> done.run()));
         }
     }
 
     private void unbind(BindingSpec binding, int method, Runnable done) {
         if (!rejectIfDefault(binding, method)) {
-            session().unbind(
+            session().topology().unbind(
                     binding,
                     channel.<Void>request(method, unbound -> done.run())
                             .onFailure(error -> doneIfMissing(error, done)));

@@ -20,7 +20,7 @@ record QpidRedeclarations(Amqp091Channel channel, Amqp091Connection connection) 
         String property = mismatch.property();
         if (!spec.arguments().containsKey(property) && !List.of("durable", "auto_delete").contains(property)) {
             // The client does not know the arguments that the queue was created with.
-            connection.session().findQueue(spec.name(), channel.request(MethodId.QUEUE_DECLARE, done));
+            connection.session().topology().findQueue(spec.name(), channel.request(MethodId.QUEUE_DECLARE, done));
             return true;
         }
         if (property.equals("no-local") && connection.peer().isOwnSubscription(spec.name())) {
@@ -41,9 +41,9 @@ record QpidRedeclarations(Amqp091Channel channel, Amqp091Connection connection) 
             return;
         }
         int method = MethodId.QUEUE_BIND;
-        connection.session().findBindings(binding, channel.request(method, found -> {
+        connection.session().topology().findBindings(binding, channel.request(method, found -> {
             if (found.size() == 1 && selectorOf(found.getFirst()) instanceof String old && !old.equals(selector)) {
-                connection.session().describeQueue(
+                connection.session().topology().describeQueue(
                         binding.destination(),
                         channel.request(method, spec -> recreate(spec, method, _ -> bind.run())));
             } else {
@@ -55,8 +55,8 @@ record QpidRedeclarations(Amqp091Channel channel, Amqp091Connection connection) 
     /** Fails if the subscription has a consumer. */
     private void recreate(QueueSpec spec, int method, Consumer<QueueStatus> done) {
         BrokerSession session = connection.session();
-        session.deleteQueue(spec.name(), true, false,
-                channel.request(method, _ -> session.declareQueue(spec, channel.request(method, done))));
+        session.topology().deleteQueue(spec.name(), true, false,
+                channel.request(method, _ -> session.topology().declareQueue(spec, channel.request(method, done))));
     }
 
     private static String selectorOf(BindingSpec binding) {

@@ -3,7 +3,7 @@ package io.sluicemq.protocol.amqp091;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.Delivery.Outcome;
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import io.sluicemq.testkit.ManualLoop;
@@ -131,11 +131,11 @@ class Amqp091ChannelTest {
         peer.expectNothing();
         assertThat(broker.published).isEmpty();
 
-        broker.complete(new BrokerSession.QueueStatus("q", 0, 0));
+        broker.complete(new QueueStatus("q", 0, 0));
         assertThat(broker.publishedBodies()).containsExactly("one");
         peer.expectNothing();
 
-        broker.complete(new BrokerSession.QueueStatus("r", 0, 0));
+        broker.complete(new QueueStatus("r", 0, 0));
         assertThat(broker.publishedBodies()).containsExactly("one", "two");
         peer.expect(1, MethodId.QUEUE_DECLARE_OK);
         peer.expect(1, MethodId.CHANNEL_CLOSE_OK);
@@ -157,7 +157,7 @@ class Amqp091ChannelTest {
         assertThat(peer.wire.paused).isTrue();
         assertThat(peer.wire.unconsumedBytes()).isGreaterThan(90_000);
 
-        broker.complete(new BrokerSession.QueueStatus("q", 0, 0));
+        broker.complete(new QueueStatus("q", 0, 0));
         loop.runAll();
         assertThat(peer.wire.paused).isFalse();
         assertThat(peer.wire.unconsumedBytes()).isZero();
@@ -172,7 +172,7 @@ class Amqp091ChannelTest {
                 RawFrames.connectionClose(200, "bye"));
         peer.expectNothing();
 
-        broker.complete(new BrokerSession.QueueStatus("q", 0, 0));
+        broker.complete(new QueueStatus("q", 0, 0));
         assertThat(broker.publishedBodies()).containsExactly("one");
         assertThat(broker.request()).isInstanceOf(StubBrokerSession.Close.class);
         broker.complete(null);

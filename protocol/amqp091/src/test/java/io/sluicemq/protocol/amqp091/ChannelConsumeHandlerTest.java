@@ -8,6 +8,7 @@ import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
@@ -125,7 +126,7 @@ class ChannelConsumeHandlerTest {
         peer.expectChannelClose(1, 404, "NOT_FOUND - no previously declared queue");
         peer.openChannel(1);
         peer.send(RawFrames.queueDeclare(1, "", NONE));
-        broker.complete(new io.sluicemq.api.session.BrokerSession.QueueStatus("amq.gen-1", 0, 0));
+        broker.complete(new TopologyOperations.QueueStatus("amq.gen-1", 0, 0));
         peer.expect(1, MethodId.QUEUE_DECLARE_OK);
         peer.send(RawFrames.consume(1, "", "c", NONE));
         assertThat(((StubBrokerSession.FakeConsumer) broker.request()).spec.queue()).isEqualTo("amq.gen-1");

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
@@ -189,14 +189,14 @@ class ChannelPublishHandlerTest {
 
     @Test
     void shouldRefuseAMissingExchange() {
-        broker.queues = BrokerSession.NO_EXCHANGE;
+        broker.queues = ProducerOperations.NO_EXCHANGE;
         publish(new byte[2]);
         peer.expectChannelClose(1, 404, "NOT_FOUND - no exchange 'ex' in vhost '/'");
     }
 
     @Test
     void shouldRefuseAnInternalExchange() {
-        broker.queues = BrokerSession.INTERNAL_EXCHANGE;
+        broker.queues = ProducerOperations.INTERNAL_EXCHANGE;
         publish(new byte[2]);
         peer.expectChannelClose(1, 403, "ACCESS_REFUSED - cannot publish to internal exchange 'ex' in vhost '/'");
     }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.BindingStatus;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -339,7 +339,7 @@ class ChannelTopologyHandlerTest {
         peer.expectNothing();
         var sent = io.sluicemq.protocol.amqp091.codec.BasicProperties.of(
                 broker.published.getFirst().header());
-        assertThat(sent.replyTo()).isEqualTo(BrokerSession.ReplyAddress.PREFIX + "0.secret");
+        assertThat(sent.replyTo()).isEqualTo(ReplyAddress.PREFIX + "0.secret");
         assertThat(sent.headers()).isEqualTo(Map.of("k", 1));
 
         peer.openChannel(2);
@@ -371,7 +371,7 @@ class ChannelTopologyHandlerTest {
     void shouldReportWhetherAReplyConsumerExists() {
         peer.send(RawFrames.queueDeclare(1, "amq.rabbitmq.reply-to", NONE, true));
         peer.expect(1, MethodId.QUEUE_DECLARE_OK);
-        String name = BrokerSession.ReplyAddress.PREFIX + "0.secret";
+        String name = ReplyAddress.PREFIX + "0.secret";
         peer.send(RawFrames.queueDeclare(1, name, NONE));
         assertThat(broker.request()).isEqualTo(new StubBrokerSession.FindReply(name));
         broker.complete(true);

@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.ConsumerOperations;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
@@ -12,12 +13,14 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.testkit.ManualLoop;
 import java.nio.charset.StandardCharsets;
@@ -33,7 +36,7 @@ import java.util.function.Consumer;
 /**
  * A broker with one session, driven by the test. Records publishes; the test completes requests and sends deliveries.
  */
-final class StubBrokerSession implements Broker, BrokerSession {
+final class StubBrokerSession implements Broker, BrokerSession, TopologyOperations, ProducerOperations, ConsumerOperations {
 
     /** A request and its callback. */
     record PendingRequest(Object request, Callback<Object> reply) {}
@@ -131,6 +134,21 @@ final class StubBrokerSession implements Broker, BrokerSession {
 
     @Override
     public void onSuspendedLinksChanged(int links, int deliveries) {}
+
+    @Override
+    public TopologyOperations topology() {
+        return this;
+    }
+
+    @Override
+    public ProducerOperations producers() {
+        return this;
+    }
+
+    @Override
+    public ConsumerOperations consumers() {
+        return this;
+    }
 
     @Override
     public Loop homeLoop() {

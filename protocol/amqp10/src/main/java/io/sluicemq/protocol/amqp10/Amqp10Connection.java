@@ -396,13 +396,13 @@ final class Amqp10Connection extends ProtocolConnection {
     /** Adjusts the memory used by incomplete messages; the delta may be negative. */
     void addPartialBytes(long deltaBytes) {
         partialBytes += deltaBytes;
-        session().addBufferedBytes(deltaBytes);
+        session().producers().addBufferedBytes(deltaBytes);
     }
 
     /** Adjusts the memory used by other state, such as messages awaiting address lookup and uncommitted outcomes. */
     void addMemoryBytes(long deltaBytes) {
         if (hasSession()) {
-            session().addBufferedBytes(deltaBytes);
+            session().producers().addBufferedBytes(deltaBytes);
         }
     }
 

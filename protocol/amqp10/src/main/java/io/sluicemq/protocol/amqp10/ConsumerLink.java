@@ -212,7 +212,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
             attach();
             return;
         }
-        connection().session().subscribe(node.consumer(presettles, priority()), this, Callback.of(opened -> {
+        connection().session().consumers().subscribe(node.consumer(presettles, priority()), this, Callback.of(opened -> {
             resolving = false;
             consumer = opened;
             resuming.requeueUndeliverable();

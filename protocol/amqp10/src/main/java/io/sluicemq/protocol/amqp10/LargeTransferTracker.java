@@ -65,7 +65,7 @@ final class LargeTransferTracker {
     /** The fair share applies only to a single message, for which exceeding it pauses reading and detaches no link. */
     long maxWaitingBytes() {
         return granted == 0 && waiting.size() == 1
-                ? Math.min(MAX_WAITING_BYTES, connection.session().fairShareBytes())
+                ? Math.min(MAX_WAITING_BYTES, connection.session().producers().fairShareBytes())
                 : MAX_WAITING_BYTES;
     }
 

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LogEvent;
@@ -214,7 +215,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         attach(response
                 .setTarget(node.response())
                 .setMaxMessageSize(UnsignedLong.valueOf(
-                        Math.min(connection().options().maxMessageBytes(), connection().session().maxMessageBytes())))
+                        Math.min(connection().options().maxMessageBytes(), connection().session().producers().maxMessageBytes())))
                 .setOfferedCapabilities(DELAYED_DELIVERY));
         if (!attached()) {
             return;
@@ -606,7 +607,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         if (transaction != null) {
             reached = transaction.publish(message, credit.producer());
         } else {
-            reached = client.publish(message, received, credit.producer());
+            reached = client.producers().publish(message, received, credit.producer());
         }
         connection().inbound().onPublished();
         if (reached > 0 || to.unroutable() == PublishDestination.UnroutableOutcome.ACCEPTED && reached == 0) {
@@ -617,10 +618,10 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             }
         } else if (reached == 0 && to.unroutable() == PublishDestination.UnroutableOutcome.RELEASED) {
             release(received, transaction, to);
-        } else if (reached == BrokerSession.MATCHING_LIMIT) {
-            reject(received, transaction, AmqpError.RESOURCE_LIMIT_EXCEEDED, BrokerSession.MATCHING_LIMIT_REASON);
-        } else if (reached == BrokerSession.NO_ACCESS) {
-            BrokerError refusal = client.checkPublishAccess(to.exchange(), key);
+        } else if (reached == ProducerOperations.MATCHING_LIMIT) {
+            reject(received, transaction, AmqpError.RESOURCE_LIMIT_EXCEEDED, ProducerOperations.MATCHING_LIMIT_REASON);
+        } else if (reached == ProducerOperations.NO_ACCESS) {
+            BrokerError refusal = client.producers().checkPublishAccess(to.exchange(), key);
             Amqp10Error error = refusal == null
                     ? new Amqp10Error(AmqpError.UNAUTHORIZED_ACCESS, "not allowed to publish to " + describe(to))
                     : Amqp10Error.of(refusal);

@@ -62,11 +62,11 @@ final class Amqp10BrokerFixture {
 
     void declareQueue(String name, Map<String, Object> arguments) {
         this.<QueueStatus>inSeparateSession(
-                (client, done) -> client.declareQueue(new QueueSpec(name, false, false, false, arguments), done));
+                (client, done) -> client.topology().declareQueue(new QueueSpec(name, false, false, false, arguments), done));
     }
 
     void deleteQueue(String name) {
-        this.<Long>inSeparateSession((client, done) -> client.deleteQueue(name, false, false, done));
+        this.<Long>inSeparateSession((client, done) -> client.topology().deleteQueue(name, false, false, done));
     }
 
     private <T> void inSeparateSession(BiConsumer<BrokerSession, Callback<T>> request) {

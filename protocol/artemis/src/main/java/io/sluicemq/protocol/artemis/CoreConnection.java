@@ -274,7 +274,7 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
                 virtualHost, login.user(), transport().name(), CoreProvider.NAME, dialect().product(), this);
         Consumer<BrokerSession> connected = session -> {
             if (open(session)) {
-                session.deferBlockedPublishes(DEFER_AFTER);
+                session.producers().deferBlockedPublishes(DEFER_AFTER);
                 names = new CoreNames(session, dialect(), settings().autoCreateQueues());
                 openSession(options);
             }

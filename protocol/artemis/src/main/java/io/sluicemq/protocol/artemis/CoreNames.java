@@ -5,15 +5,16 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerOperations;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.artemis.message.CoreDialect;
+import io.sluicemq.protocol.artemis.message.CoreHeader;
+import io.sluicemq.protocol.artemis.message.IncomingCoreMessage;
 import io.sluicemq.protocol.common.address.AddressResolver;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.address.SubscriptionIdentity;
-import io.sluicemq.protocol.artemis.message.CoreDialect;
-import io.sluicemq.protocol.artemis.message.CoreHeader;
-import io.sluicemq.protocol.artemis.message.IncomingCoreMessage;
 import java.util.List;
 import java.util.Objects;
 import java.util.regex.Matcher;
@@ -95,7 +96,7 @@ final class CoreNames {
     /** Returns the address under which this client knows a destination. */
     String addressOf(JmsDestination destination) {
         JmsDestination known = destination;
-        if (destination.topic() && destination.name().startsWith(BrokerSession.TEMPORARY_TOPIC_PREFIX)) {
+        if (destination.topic() && destination.name().startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)) {
             Matcher id = GENERATED.matcher(destination.name());
             boolean local = id.find() && addresses.temporaryTopicName(id.group()).equals(destination.name());
             known = new JmsDestination(local ? id.group() : destination.name(), true, true);
@@ -228,7 +229,7 @@ final class CoreNames {
         if (name.isEmpty() || !PublishDestination.fits(name) || isManagementAddress(name)) {
             return null;
         }
-        if (!multicast && !name.startsWith(BrokerSession.TEMPORARY_TOPIC_PREFIX)) {
+        if (!multicast && !name.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)) {
             List<QueueSpec> queues = anycastQueues(name);
             if (!queues.isEmpty()) {
                 return PublishDestination.queue(queues.get(Math.floorMod(turn, queues.size())).name());

@@ -6,16 +6,16 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.artemis.codec.PacketType;
+import io.sluicemq.protocol.artemis.message.CoreHeader;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.connection.ConnectionReport;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
-import io.sluicemq.protocol.artemis.codec.PacketType;
-import io.sluicemq.protocol.artemis.message.CoreHeader;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -60,7 +60,7 @@ final class CoreProducer extends ParkingProducer {
         return connection.names().route(address, prefixed, type, sentMessages);
     }
 
-    /** Returns the same values as {@link BrokerSession#publish}. */
+    /** Returns the same values as {@link ProducerOperations#publish}. */
     int send(Message message, @Nullable Completion completion) {
         sentMessages++;
         lastMessageBytes = message.sizeBytes();
@@ -173,7 +173,7 @@ final class CoreProducer extends ParkingProducer {
         /** If the result is false, the credit is granted later. */
         boolean hasCapacity(PublishDestination to) {
             String key = Objects.requireNonNullElse(to.routingKey(), "");
-            if (connection.session().openCredit(to.exchange(), key, this, this).request(1, lastMessageBytes) > 0) {
+            if (connection.session().producers().openCredit(to.exchange(), key, this, this).request(1, lastMessageBytes) > 0) {
                 cancel();
             }
             return !isWaiting();

@@ -109,7 +109,7 @@ final class CoreSendHandler implements BodyAssembler.Listener {
         if (large instanceof IncomingCoreMessage message) {
             long maxWaitingBytes = Math.min(
                     LargeMessageReservation.THRESHOLD_BYTES,
-                    connection.inbound().hasAlarm() ? connection.session().fairShareBytes() : Long.MAX_VALUE);
+                    connection.inbound().hasAlarm() ? connection.session().producers().fairShareBytes() : Long.MAX_VALUE);
             if (largeCredited || largeBody.receivedBytes() > maxWaitingBytes) {
                 producer(message.address()).grant();
             }

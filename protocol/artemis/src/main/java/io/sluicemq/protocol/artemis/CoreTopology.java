@@ -107,7 +107,7 @@ final class CoreTopology {
 
     void queryQueue(String name) {
         if (names.findQueue(name) instanceof QueueSpec queue) {
-            broker.findQueue(queue.name(), session.commands.request(
+            broker.topology().findQueue(queue.name(), session.commands.request(
                     status -> sendQueueInfo(name, queue, status.consumers(), status.readyMessages()),
                     error -> sendQueueInfo(name, error instanceof BrokerError.Locked ? queue : null, 0, 0)));
         } else {
@@ -242,14 +242,14 @@ final class CoreTopology {
         } else if (anycast && isWildcard(address)) {
             session.fail(call, WILDCARD_QUEUE);
         } else if (standalone) {
-            broker.declareQueue(named.apply(request.temporary ? names.temporaryQueueName(name) : name), respond(call));
+            broker.topology().declareQueue(named.apply(request.temporary ? names.temporaryQueueName(name) : name), respond(call));
         } else if (request.temporary) {
             subscribe.accept(CoreNames.TEMPORARY_SUBSCRIPTION + name);
         } else if (shared || (names.isJms() && !request.autoCreated)) {
             subscribe.accept(CoreNames.subscription(name).queueName());
         } else {
             // The client chose the name, so creation is a separate step that needs the configure permission.
-            broker.declareQueue(named.apply(name), session.request(call, _ -> subscribe.accept(name)));
+            broker.topology().declareQueue(named.apply(name), session.request(call, _ -> subscribe.accept(name)));
         }
     }
 
@@ -270,7 +270,7 @@ final class CoreTopology {
     void deleteQueue(String name) {
         String bare = CoreNames.withoutPrefix(name);
         if (names.findQueue(name) instanceof QueueSpec queue) {
-            broker.deleteQueue(queue.name(), true, false, respond(CALL));
+            broker.topology().deleteQueue(queue.name(), true, false, respond(CALL));
         } else if (!names.topicName(bare).equals(bare)) {
             broker.addresses().deleteTemporary(names.topicName(bare), this.<@Nullable Void>respond(CALL));
         } else {

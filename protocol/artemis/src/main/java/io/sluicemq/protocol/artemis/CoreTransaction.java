@@ -4,6 +4,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.base.LoopOwned;
@@ -45,7 +46,7 @@ final class CoreTransaction {
         return work;
     }
 
-    /** Returns the same values as {@link BrokerSession#publish}. */
+    /** Returns the same values as {@link ProducerOperations#publish}. */
     int publish(Message message) {
         return session.xa.current() instanceof XaId xid
                 ? session.xa.branches().publish(xid, message)

@@ -46,7 +46,7 @@ class DeferredPublishTest {
                 transaction.publish(message);
                 transaction.commit(Callback.then(completion::seal, error -> completion.fail(client.loop, error)));
             } else {
-                client.session().publish(message, completion);
+                client.session().producers().publish(message, completion);
                 completion.seal();
             }
         });
@@ -63,7 +63,7 @@ class DeferredPublishTest {
         JmsDestination destination = new JmsDestination("a", topic, false);
         String queue = client.source(destination, null).queue();
         PublishDestination to = client.result(callback -> client.addresses().resolve(destination, callback));
-        client.run(() -> client.session().deferBlockedPublishes(DELAY));
+        client.run(() -> client.session().producers().deferBlockedPublishes(DELAY));
         send(to, 1, transacted);
         send(to, 2, transacted);
         advance(DELAY.minusSeconds(1));
@@ -76,11 +76,11 @@ class DeferredPublishTest {
         String deferral = "amq.deferred." + (topic ? "topic.a" : "queue.a");
         assertThat(client.session().addresses().queueExists(deferral)).isTrue();
         List<BrokerError> errors = new ArrayList<>();
-        client.run(() -> client.session().get(deferral, true, Callback.of(_ -> {}, errors::add)));
+        client.run(() -> client.session().consumers().get(deferral, true, Callback.of(_ -> {}, errors::add)));
         assertThat(errors).singleElement().isInstanceOf(BrokerError.AccessRefused.class);
         for (int number : confirmed) {
             assertThat(client.ready(queue)).isOne();
-            Delivery delivery = client.result(callback -> client.session().get(queue, true, callback));
+            Delivery delivery = client.result(callback -> client.session().consumers().get(queue, true, callback));
             assertThat(delivery.message().body()).hasSize(number);
             assertThat(delivery.message().deaths()).isEmpty();
         }
@@ -93,7 +93,7 @@ class DeferredPublishTest {
         JmsDestination destination = new JmsDestination("a", false, false);
         String queue = client.source(destination, null).queue();
         PublishDestination to = client.result(callback -> client.addresses().resolve(destination, callback));
-        client.run(() -> client.session().deferBlockedPublishes(DELAY));
+        client.run(() -> client.session().producers().deferBlockedPublishes(DELAY));
         send(to, 1, true);
         send(to, 2, true);
         advance(DELAY.dividedBy(2));
@@ -103,7 +103,7 @@ class DeferredPublishTest {
         advance(DELAY);
         assertThat(confirmed).containsExactly(1, 2, 3, 4);
         for (int number : confirmed) {
-            Delivery delivery = client.result(callback -> client.session().get(queue, true, callback));
+            Delivery delivery = client.result(callback -> client.session().consumers().get(queue, true, callback));
             assertThat(delivery.message().body()).hasSize(number);
         }
     }
@@ -114,7 +114,7 @@ class DeferredPublishTest {
         JmsDestination destination = new JmsDestination("a", false, false);
         String queue = client.source(destination, null).queue();
         PublishDestination to = client.result(callback -> client.addresses().resolve(destination, callback));
-        client.run(() -> client.session().deferBlockedPublishes(DELAY));
+        client.run(() -> client.session().producers().deferBlockedPublishes(DELAY));
         List<Integer> sizes = Stream.concat(Stream.of(1), IntStream.range(0, 40).mapToObj(i -> 500_000 + i)).toList();
         for (int size : sizes) {
             send(to, size, transacted);
@@ -125,7 +125,7 @@ class DeferredPublishTest {
         }
         for (int size : sizes) {
             assertThat(client.ready(queue)).isOne();
-            Delivery delivery = client.result(callback -> client.session().get(queue, true, callback));
+            Delivery delivery = client.result(callback -> client.session().consumers().get(queue, true, callback));
             assertThat(delivery.message().body().length).isEqualTo(size);
         }
     }
@@ -135,7 +135,7 @@ class DeferredPublishTest {
         JmsDestination destination = new JmsDestination("a", false, false);
         client.source(destination, null);
         PublishDestination to = client.result(callback -> client.addresses().resolve(destination, callback));
-        client.run(() -> client.session().deferBlockedPublishes(DELAY));
+        client.run(() -> client.session().producers().deferBlockedPublishes(DELAY));
         send(to, 1, false);
         send(to, 16 << 20, false);
         advance(DELAY);

@@ -14,6 +14,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
@@ -111,11 +112,11 @@ final class MinimalConnection extends ProtocolConnection implements MessageForma
         byte[] body = ByteBuffer.allocate(bytes).putInt(number).array();
         Message message = new Message(
                 this, to.exchange(), to.keyOf(null), List.of(), new byte[0], body, false, 4, Message.NO_TTL, null);
-        run(() -> session().publish(message, null));
+        run(() -> session().producers().publish(message, null));
     }
 
     long ready(String queue) {
-        return this.<BrokerSession.QueueStatus>result(callback -> session().findQueue(queue, callback)).readyMessages();
+        return this.<QueueStatus>result(callback -> session().topology().findQueue(queue, callback)).readyMessages();
     }
 
     @Override

@@ -90,9 +90,9 @@ final class ConsumerOpener {
     /** The queue stays an ordinary one. Its consumer needs read permission for it and for the topic, as in ActiveMQ. */
     private void bind(String queue, String topic, CommandSteps steps) {
         AddressOperations.TopicRoute route = session.addresses().topic(DestinationSyntax.toBindingKey(topic));
-        session.describeQueue(
+        session.topology().describeQueue(
                 queue,
-                steps.then(spec -> session.declareBoundQueue(spec, route.exchange(), route.bindingKey(),
+                steps.then(spec -> session.topology().declareBoundQueue(spec, route.exchange(), route.bindingKey(),
                         steps.then(_ -> {}))));
     }
 

@@ -132,7 +132,7 @@ final class OpenWireDestinations {
         } else if (target.topic()) {
             steps.fail(OpenWireError.unsupported("destroying a topic"));
         } else {
-            session.deleteQueue(target.name(), true, false, steps.then(_ -> {}));
+            session.topology().deleteQueue(target.name(), true, false, steps.then(_ -> {}));
         }
     }
 
@@ -142,11 +142,11 @@ final class OpenWireDestinations {
 
     void unsubscribe(String name, CommandSteps steps) {
         String queue = subscription(name).queueName();
-        session.describeQueue(queue, steps.then(spec -> {
+        session.topology().describeQueue(queue, steps.then(spec -> {
             if (SubscriptionInfo.of(spec.arguments()).topic() == null) {
                 steps.fail(OpenWireError.invalidDestination("no durable subscription '" + name + "'"));
             } else {
-                session.deleteQueue(queue, true, false, steps.then(_ -> {}));
+                session.topology().deleteQueue(queue, true, false, steps.then(_ -> {}));
             }
         }));
     }

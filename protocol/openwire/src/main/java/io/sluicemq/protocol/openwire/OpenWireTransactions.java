@@ -5,6 +5,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
@@ -52,7 +53,7 @@ final class OpenWireTransactions {
         return local == null || local.failure != null ? null : local;
     }
 
-    /** Returns the same values as {@link BrokerSession#publish}. */
+    /** Returns the same values as {@link ProducerOperations#publish}. */
     int publish(TransactionKey key, Message message) {
         if (key instanceof XaKey(XaId xid)) {
             return xa().publish(xid, message);

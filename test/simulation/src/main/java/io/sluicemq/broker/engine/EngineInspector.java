@@ -118,7 +118,7 @@ public final class EngineInspector {
     public List<BlockedRequestView> waiting() {
         List<BlockedRequestView> all = new ArrayList<>();
         for (int i = 0; i < engine.loops(); i++) {
-            engine.sessions(i).all().forEach(client -> add(client.admission(), all));
+            engine.sessions(i).all().forEach(client -> add(client.producers().admission(), all));
             if (host() != null) {
                 add(host().effects(i).admission(), all);
             }
@@ -132,7 +132,7 @@ public final class EngineInspector {
         for (int i = 0; i < engine.loops(); i++) {
             for (ServerSession client : engine.sessions(i).all()) {
                 if (client.toString().equals(connection)) {
-                    add(client.admission(), all);
+                    add(client.producers().admission(), all);
                 }
             }
         }

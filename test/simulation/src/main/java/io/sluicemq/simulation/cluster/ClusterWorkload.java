@@ -13,6 +13,8 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.simulation.SimulatedMessageFormat;
@@ -55,11 +57,11 @@ final class ClusterWorkload implements SessionListener {
     }
 
     private void declare(String queue, Runnable done) {
-        session.declareQueue(new BrokerSession.QueueSpec(queue, true, false, false, Map.of()), then(_ -> done.run()));
+        session.topology().declareQueue(new QueueSpec(queue, true, false, false, Map.of()), then(_ -> done.run()));
     }
 
     private void bind(String queue) {
-        session.bind(new BrokerSession.BindingSpec("amq.fanout", queue, false, "", Map.of()), then(_ -> boundQueues++));
+        session.topology().bind(new BindingSpec("amq.fanout", queue, false, "", Map.of()), then(_ -> boundQueues++));
     }
 
     boolean isIdle() {
@@ -89,7 +91,7 @@ final class ClusterWorkload implements SessionListener {
             default -> {
                 ClusterHistory.Operation operation = new ClusterHistory.Operation();
                 Completion confirm = completion(() -> operation.confirmed = true);
-                session.publish(message(operation, queue), confirm);
+                session.producers().publish(message(operation, queue), confirm);
                 confirm.seal();
             }
         }
@@ -126,7 +128,7 @@ final class ClusterWorkload implements SessionListener {
     }
 
     private void get(String queue, Consumer<ClusterHistory.Copy> ifFound) {
-        session.get(queue, false, then(delivery -> {
+        session.consumers().get(queue, false, then(delivery -> {
             if (delivery != null) {
                 ifFound.accept(receive(delivery));
             }
@@ -157,7 +159,7 @@ final class ClusterWorkload implements SessionListener {
             Subscriber next = new Subscriber();
             subscribers.put(queue, next);
             ConsumerSpec spec = new ConsumerSpec(queue, "tag", false, false, false, 12, false, 0, Map.of());
-            session.subscribe(spec, next, then(handle -> next.handle = handle));
+            session.consumers().subscribe(spec, next, then(handle -> next.handle = handle));
         } else if (current.handle != null && random.nextBoolean()) {
             subscribers.remove(queue);
             current.handle.cancel(then(_ -> current.cancelled = true));
@@ -168,7 +170,7 @@ final class ClusterWorkload implements SessionListener {
     void drain() {
         openRequests++;
         loop.execute(() -> {
-            history.declaredQueues.forEach(queue -> session.findQueue(queue, then(_ -> {})));
+            history.declaredQueues.forEach(queue -> session.topology().findQueue(queue, then(_ -> {})));
             QUEUES.forEach(this::drain);
             openRequests--;
         });

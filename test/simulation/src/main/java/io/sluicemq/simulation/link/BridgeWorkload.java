@@ -73,9 +73,9 @@ final class BridgeWorkload implements SessionListener {
                 "x-max-length", oneOf(random, 3, 50, 50),
                 "x-max-length-bytes", 2 * MAX_BODY_BYTES,
                 "x-overflow", "reject-publish");
-        session.declareQueue(new QueueSpec(BridgeLayout.WORK, true, false, false, priorities), expect(status -> {}));
-        session.declareQueue(new QueueSpec(BridgeLayout.BOUNDED, true, false, false, limit), expect(status -> {}));
-        session.declareBoundQueue(
+        session.topology().declareQueue(new QueueSpec(BridgeLayout.WORK, true, false, false, priorities), expect(status -> {}));
+        session.topology().declareQueue(new QueueSpec(BridgeLayout.BOUNDED, true, false, false, limit), expect(status -> {}));
+        session.topology().declareBoundQueue(
                 new QueueSpec(BridgeLayout.SUBSCRIPTION, true, false, false, Map.of()),
                 AddressOperations.TOPIC_EXCHANGE,
                 BridgeLayout.TOPIC,
@@ -130,7 +130,7 @@ final class BridgeWorkload implements SessionListener {
                 ledger.onConfirmed(id, queue, node.index);
             }
         });
-        InvariantViolationError.unless(session.publish(message, confirm) > 0, "message %d has no route", id);
+        InvariantViolationError.unless(session.producers().publish(message, confirm) > 0, "message %d has no route", id);
         confirm.seal();
     }
 
@@ -142,7 +142,7 @@ final class BridgeWorkload implements SessionListener {
         ConsumerSpec spec = new ConsumerSpec(
                 queue, "c" + tags++, false, false, false, prefetch, ConsumerSpec.CreditMode.NONE, 0, false, selector,
                 Map.of());
-        session.subscribe(spec, subscriber, expect(handle -> {
+        session.consumers().subscribe(spec, subscriber, expect(handle -> {
             subscriber.handle = handle;
             consumers.add(subscriber);
         }));

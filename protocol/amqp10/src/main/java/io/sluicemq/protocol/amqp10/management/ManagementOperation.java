@@ -63,17 +63,17 @@ public final class ManagementOperation {
             path[2] = "*";
         }
         switch (request.method() + " " + String.join("/", path)) {
-            case "GET /queues/*" -> session.findQueue(name(id), then(status -> describe(200, status)));
+            case "GET /queues/*" -> session.topology().findQueue(name(id), then(status -> describe(200, status)));
             case "PUT /queues/*" -> declareQueue(name(id), ManagementFields.ofBody(request.body()));
-            case "DELETE /queues/*" -> session.deleteQueue(name(id), false, false, orIfMissing(0L, this::counted));
-            case "DELETE /queues/*/messages" -> session.purgeQueue(name(id), then(this::counted));
+            case "DELETE /queues/*" -> session.topology().deleteQueue(name(id), false, false, orIfMissing(0L, this::counted));
+            case "DELETE /queues/*/messages" -> session.topology().purgeQueue(name(id), then(this::counted));
             case "PUT /exchanges/*" -> declareExchange(name(id), ManagementFields.ofBody(request.body()));
-            case "DELETE /exchanges/*" -> session.deleteExchange(name(id), false, orIfMissing(null, _ -> noContent()));
-            case "POST /bindings" -> session.bind(
+            case "DELETE /exchanges/*" -> session.topology().deleteExchange(name(id), false, orIfMissing(null, _ -> noContent()));
+            case "POST /bindings" -> session.topology().bind(
                     ManagementFields.ofBody(request.body())
                             .binding("source", "destination_queue", "destination_exchange", "binding_key"),
                     then(_ -> noContent()));
-            case "GET /bindings" -> session.findBindings(
+            case "GET /bindings" -> session.topology().findBindings(
                     binding(ManagementFields.ofPairs(query, "&")),
                     then(found -> respond(200, found.stream().map(ManagementOperation::toMap).toList())));
             case "DELETE /bindings/*" -> unbind(ManagementFields.ofPairs(id, ";"));
@@ -95,15 +95,15 @@ public final class ManagementOperation {
         QueueSpec spec = new QueueSpec(
                 name, body.flag("durable", true), body.flag("exclusive", false), body.flag("auto_delete", false),
                 body.arguments());
-        session.describeQueue(name, orIfMissing(null, existing -> {
+        session.topology().describeQueue(name, orIfMissing(null, existing -> {
             if (existing != null || !rejectIfReserved(name)) {
-                session.declareQueue(spec, then(status -> describe(existing == null ? 201 : 200, status)));
+                session.topology().declareQueue(spec, then(status -> describe(existing == null ? 201 : 200, status)));
             }
         }));
     }
 
     private void describe(int code, QueueStatus status) {
-        session.describeQueue(status.name(), then(spec -> {
+        session.topology().describeQueue(status.name(), then(spec -> {
             Map<String, Object> arguments = new LinkedHashMap<>(spec.arguments());
             arguments.values().removeIf(value -> value == null); // the Java client rejects null values
             arguments.putIfAbsent("x-queue-type", "classic");
@@ -126,9 +126,9 @@ public final class ManagementOperation {
         ExchangeSpec spec = new ExchangeSpec(
                 name, body.text("type", "direct"), body.flag("durable", true), body.flag("auto_delete", false),
                 body.flag("internal", false), body.arguments());
-        session.describeExchange(name, orIfMissing(null, existing -> {
+        session.topology().describeExchange(name, orIfMissing(null, existing -> {
             if (existing != null || !rejectIfReserved(name)) {
-                session.declareExchange(spec, then(_ -> noContent()));
+                session.topology().declareExchange(spec, then(_ -> noContent()));
             }
         }));
     }
@@ -149,10 +149,10 @@ public final class ManagementOperation {
 
     private void unbind(ManagementFields pairs) {
         String hash = pairs.text("args", "");
-        session.findBindings(binding(pairs), then(found -> found.stream()
+        session.topology().findBindings(binding(pairs), then(found -> found.stream()
                 .filter(each -> argumentsHash(each).equals(hash))
                 .findFirst()
-                .ifPresentOrElse(each -> session.unbind(each, then(_ -> noContent())), this::noContent)));
+                .ifPresentOrElse(each -> session.topology().unbind(each, then(_ -> noContent())), this::noContent)));
     }
 
     private static Map<String, Object> toMap(BindingSpec binding) {

@@ -2,10 +2,10 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.SubscriptionQueueName;
-import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
@@ -41,7 +41,7 @@ final class TopicSubscriptionResolver {
 
     private static final String EXPIRES = "x-expires";
 
-    private final TopologyOperations client;
+    private final BrokerSession client;
     private final String container;
     private final AddressOperations addresses;
     private final Map<String, PrivateSubscription> privateByLink = new HashMap<>();
@@ -57,7 +57,7 @@ final class TopicSubscriptionResolver {
             Binding binding,
             boolean global) {}
 
-    TopicSubscriptionResolver(TopologyOperations client, String container) {
+    TopicSubscriptionResolver(BrokerSession client, String container) {
         this.client = client;
         this.container = container;
         this.addresses = client.addresses();
@@ -82,7 +82,7 @@ final class TopicSubscriptionResolver {
             String linkName, Source requested, DestinationKind kind, LinkAddress.Exchange address,
             SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
-        client.describeExchange(address.name(), callback.after(exchange -> {
+        client.topology().describeExchange(address.name(), callback.after(exchange -> {
             boolean byKey = exchange.type().equals("topic") || exchange.type().equals("direct");
             boolean keyApplied = byKey && address.key() == null && filters.bindingKey() != null;
             String key = keyApplied ? filters.bindingKey() : address.key();
@@ -148,7 +148,7 @@ final class TopicSubscriptionResolver {
         boolean resumed = existing != null && existing.info.equals(request.info);
         if (existing != null && !resumed) {
             privateByLink.remove(request.linkName);
-            client.deleteQueue(existing.queue.name(), false, false, Callback.of(count -> {}, error -> {}));
+            client.topology().deleteQueue(existing.queue.name(), false, false, Callback.of(count -> {}, error -> {}));
         }
         if (resumed) {
             declarePrivate(request, existing.queue, callback);
@@ -185,7 +185,7 @@ final class TopicSubscriptionResolver {
      * because the topic may now map to a different exchange.
      */
     private void declare(Request request, QueueSpec queue, TerminusCallback<?> callback, Consumer<String> then) {
-        client.declareBoundQueue(
+        client.topology().declareBoundQueue(
                 queue, request.binding.exchange, request.binding.key,
                 callback.after(status -> then.accept(status.name())));
     }
@@ -245,7 +245,7 @@ final class TopicSubscriptionResolver {
 
     private void lookup(String linkName, String scope, String name, TerminusCallback<ResolvedSource> callback,
             Runnable otherwise) {
-        client.describeQueue(SubscriptionQueueName.durable(scope, name), Callback.of(
+        client.topology().describeQueue(SubscriptionQueueName.durable(scope, name), Callback.of(
                 found -> {
                     if (SubscriptionInfo.of(found.arguments()).topic() == null) {
                         otherwise.run();
@@ -300,7 +300,7 @@ final class TopicSubscriptionResolver {
         if (source.lifetime() == QueueLifetime.PRIVATE) {
             privateByLink.remove(source.linkName());
         }
-        client.deleteQueue(source.queue(), true, false,
+        client.topology().deleteQueue(source.queue(), true, false,
                 Callback.of(count -> callback.onSuccess(null), error -> {
                     boolean possiblyShared =
                             error instanceof BrokerError.InUse && source.lifetime() != QueueLifetime.LOOKED_UP;

@@ -44,7 +44,7 @@ class SubscriptionTest {
     }
 
     private QueueSpec spec(ResolvedSource node) {
-        return peer.reply(reply -> peer.client.describeQueue(node.queue(), reply));
+        return peer.reply(reply -> peer.client.topology().describeQueue(node.queue(), reply));
     }
 
     /** Attaches, consumes and detaches; returns the receiver with its messages. */
@@ -57,7 +57,7 @@ class SubscriptionTest {
     }
 
     private static BrokerError refusedConsumer(TerminusTestClient at, ResolvedSource node) {
-        return at.failure(reply -> at.client.subscribe(node.consumer(false, 0), new Receiver(), consumerReply(reply)));
+        return at.failure(reply -> at.client.consumers().subscribe(node.consumer(false, 0), new Receiver(), consumerReply(reply)));
     }
 
     @SuppressWarnings("unchecked")
@@ -379,7 +379,7 @@ class SubscriptionTest {
         Source wanted = TerminusTestClient.nonDurable("t").setExpiryPolicy(TerminusExpiryPolicy.SESSION_END);
         ResolvedSource first = peer.source("link", wanted).ok();
         peer.end(first, LinkEndCause.DETACHED).ok();
-        peer.<Long>reply(reply -> peer.client.deleteQueue(first.queue(), false, false, reply));
+        peer.<Long>reply(reply -> peer.client.topology().deleteQueue(first.queue(), false, false, reply));
         Receiver receiver = peer.consume(peer.source("link", wanted).ok());
         publish("t", 1);
         assertThat(receiver.received).isEqualTo(1);

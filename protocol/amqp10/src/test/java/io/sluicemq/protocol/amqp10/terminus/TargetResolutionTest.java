@@ -231,7 +231,7 @@ class TargetResolutionTest {
     void shouldRelayToReplyAddresses() {
         TerminusTestClient requester = lab.connect(1, "r");
         TerminusTestClient.Receiver replies = new TerminusTestClient.Receiver();
-        ReplyAddress address = requester.loop.call(() -> requester.client.openReplyAddress(replies));
+        ReplyAddress address = requester.loop.call(() -> requester.client.consumers().openReplyAddress(replies));
         AnonymousRelay relay = relay(null);
         PublishDestination destination = resolve(relay, address.name(), DestinationKind.ANY).ok();
         assertThat(peer.publish(destination, null)).isEqualTo(1);

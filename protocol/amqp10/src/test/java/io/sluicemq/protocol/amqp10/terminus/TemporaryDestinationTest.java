@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.Map;
@@ -39,7 +39,7 @@ class TemporaryDestinationTest {
     }
 
     private boolean exchangeExists(String name) {
-        return other.loop.call(() -> other.client.checkExchange(name) != BrokerSession.NO_EXCHANGE);
+        return other.loop.call(() -> other.client.producers().checkExchange(name) != ProducerOperations.NO_EXCHANGE);
     }
 
     /** C067: any connection can send, only the owner can receive, and the queue is deleted with its link. */
@@ -175,10 +175,10 @@ class TemporaryDestinationTest {
     @Test
     void shouldTolerateAlreadyDeletedNode() {
         ResolvedTarget queue = temporary("temporary-queue");
-        owner.<Long>reply(reply -> owner.client.deleteQueue(queue.response().getAddress(), false, false, reply));
+        owner.<Long>reply(reply -> owner.client.topology().deleteQueue(queue.response().getAddress(), false, false, reply));
         assertThat(owner.end(queue, LinkEndCause.CLOSED).error()).isNull();
         ResolvedTarget topic = temporary("temporary-topic");
-        owner.<Void>reply(reply -> owner.client.deleteExchange(topic.response().getAddress(), false, reply));
+        owner.<Void>reply(reply -> owner.client.topology().deleteExchange(topic.response().getAddress(), false, reply));
         assertThat(owner.end(topic, LinkEndCause.CLOSED).error()).isNull();
     }
 }

@@ -297,33 +297,33 @@ final class TerminusTestClient {
 
     void declareQueue(String name) {
         this.<QueueStatus>reply(
-                reply -> client.declareQueue(new QueueSpec(name, true, false, false, Map.of()), reply));
+                reply -> client.topology().declareQueue(new QueueSpec(name, true, false, false, Map.of()), reply));
     }
 
     void declareExchange(String name, String type) {
-        this.<Void>reply(reply -> client.declareExchange(
+        this.<Void>reply(reply -> client.topology().declareExchange(
                 new ExchangeSpec(name, type, true, false, name.startsWith("internal"), Map.of()), reply));
     }
 
     boolean queueExists(String name) {
         boolean[] found = new boolean[1];
-        loop.run(() -> client.describeQueue(name, Callback.of(spec -> found[0] = true, error -> {})));
+        loop.run(() -> client.topology().describeQueue(name, Callback.of(spec -> found[0] = true, error -> {})));
         return found[0];
     }
 
     Map<String, Object> arguments(String queue) {
-        return this.<QueueSpec>reply(reply -> client.describeQueue(queue, reply)).arguments();
+        return this.<QueueSpec>reply(reply -> client.topology().describeQueue(queue, reply)).arguments();
     }
 
     long ready(String queue) {
-        return this.<QueueStatus>reply(reply -> client.findQueue(queue, reply)).readyMessages();
+        return this.<QueueStatus>reply(reply -> client.topology().findQueue(queue, reply)).readyMessages();
     }
 
     // ---- messages
 
     int publish(PublishDestination destination, String subject) {
         int[] reached = new int[1];
-        loop.run(() -> reached[0] = client.publish(
+        loop.run(() -> reached[0] = client.producers().publish(
                 new Message(
                         new Plain(), destination.exchange(), destination.keyOf(subject), List.of(), new byte[0],
                         "body".getBytes(StandardCharsets.UTF_8), false, 4, Message.NO_TTL, client),
@@ -336,7 +336,7 @@ final class TerminusTestClient {
     Receiver consume(ResolvedSource node) {
         Receiver receiver = new Receiver();
         receiver.consumer =
-                this.<ConsumerHandle>reply(reply -> client.subscribe(node.consumer(false, 0), receiver, reply));
+                this.<ConsumerHandle>reply(reply -> client.consumers().subscribe(node.consumer(false, 0), receiver, reply));
         loop.run(() -> receiver.consumer.limit(1_000));
         lab.settle();
         return receiver;

@@ -3,9 +3,11 @@ package io.sluicemq.protocol.common.address;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerOperations;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.QualifiedQueueName;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.PublishDestination.UnroutableOutcome;
@@ -67,7 +69,7 @@ public final class AddressResolver {
     /** Returns the name that other protocols use. It differs only for a temporary topic that its client named. */
     public String brokerName(JmsDestination destination) {
         String name = destination.name();
-        return destination.topic() && destination.temporary() && !name.startsWith(BrokerSession.TEMPORARY_TOPIC_PREFIX)
+        return destination.topic() && destination.temporary() && !name.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)
                 ? addresses.temporaryTopicName(name)
                 : name;
     }
@@ -78,7 +80,7 @@ public final class AddressResolver {
             return;
         }
         if (!destination.topic()) {
-            session.declareQueue(
+            session.topology().declareQueue(
                     new QueueSpec(destination.name(), false, true, false,
                             new HashMap<>(AddressOperations.WITH_PRIORITIES)),
                     Callback.of(status -> callback.onSuccess(status.name()), callback::onFailure));
@@ -92,7 +94,7 @@ public final class AddressResolver {
     }
 
     public boolean exchangeExists(String exchange) {
-        return session.checkExchange(exchange) != BrokerSession.NO_EXCHANGE;
+        return session.producers().checkExchange(exchange) != ProducerOperations.NO_EXCHANGE;
     }
 
     // ---- producers
@@ -110,9 +112,9 @@ public final class AddressResolver {
             found.run();
         } else if (name.startsWith(ConsumerOperations.ReplyAddress.PREFIX)) {
             Runnable missing = () -> callback.onFailure(notFound(BrokerError.Kind.QUEUE, name));
-            session.findReplyAddress(name, Callback.of(open -> (open ? found : missing).run(), callback::onFailure));
+            session.consumers().findReplyAddress(name, Callback.of(open -> (open ? found : missing).run(), callback::onFailure));
         } else if (!failIfDenied("", name, callback)) {
-            session.describeQueue(name, creatingIfMissing(name, create, found, callback::onFailure));
+            session.topology().describeQueue(name, creatingIfMissing(name, create, found, callback::onFailure));
         }
     }
 
@@ -133,9 +135,9 @@ public final class AddressResolver {
         if (failIfDenied(name, destination.routingKey(), callback)) {
             return;
         }
-        switch (session.checkExchange(name)) {
-            case BrokerSession.NO_EXCHANGE -> callback.onFailure(notFound(BrokerError.Kind.EXCHANGE, name));
-            case BrokerSession.INTERNAL_EXCHANGE ->
+        switch (session.producers().checkExchange(name)) {
+            case ProducerOperations.NO_EXCHANGE -> callback.onFailure(notFound(BrokerError.Kind.EXCHANGE, name));
+            case ProducerOperations.INTERNAL_EXCHANGE ->
                 callback.onFailure(new BrokerError.NotAllowed(
                         BrokerError.Kind.EXCHANGE,
                         name,
@@ -146,7 +148,7 @@ public final class AddressResolver {
     }
 
     private boolean failIfDenied(String exchange, @Nullable String key, Callback<PublishDestination> callback) {
-        BrokerError refusal = session.checkPublishAccess(exchange, key);
+        BrokerError refusal = session.producers().checkPublishAccess(exchange, key);
         if (refusal != null) {
             callback.onFailure(refusal);
         }
@@ -170,7 +172,7 @@ public final class AddressResolver {
 
     /** Checks that a queue exists and is not exclusive to another connection, auto-creating it where allowed. */
     public void ensureQueue(String name, boolean create, Runnable done, Consumer<BrokerError> failed) {
-        session.findQueue(name, creatingIfMissing(name, create, done, failed));
+        session.topology().findQueue(name, creatingIfMissing(name, create, done, failed));
     }
 
     private <T> Callback<T> creatingIfMissing(String name, boolean create, Runnable done,

@@ -94,7 +94,7 @@ public final class JmsSourceResolver {
         SubscriptionInfo info = new SubscriptionInfo(topic, null, selector, request.noLocal(), request.shared());
         SubscriptionIdentity identity = request.subscription();
         if (identity == null) {
-            session.declareBoundQueue(
+            session.topology().declareBoundQueue(
                     new QueueSpec("", false, true, false, new HashMap<>(info.arguments())),
                     route.exchange(),
                     route.bindingKey(),

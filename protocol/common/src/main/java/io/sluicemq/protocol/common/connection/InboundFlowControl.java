@@ -46,11 +46,11 @@ public final class InboundFlowControl {
         long delta = parkedBytes + partialBytes - reportedBytes;
         if (delta != 0 && connection.hasSession()) {
             reportedBytes += delta; // first: the report may clear an alarm, which re-enters this method
-            connection.session().addBufferedBytes(delta);
+            connection.session().producers().addBufferedBytes(delta);
         }
         if (publishedSinceCheck && connection.running() && !pauses.has(Reason.CONGESTION)) {
             publishedSinceCheck = false;
-            if (connection.session().congested(caughtUp)) {
+            if (connection.session().producers().congested(caughtUp)) {
                 pauses.add(Reason.CONGESTION);
             }
         }
@@ -61,9 +61,9 @@ public final class InboundFlowControl {
         if (messageBytes > connection.limits().maxMessageBytes()) {
             return connection.limits().maxMessageBytes();
         }
-        long sessionMax = connection.session().maxMessageBytes();
+        long sessionMax = connection.session().producers().maxMessageBytes();
         if (messageBytes > sessionMax) {
-            connection.session().onMessageTooLarge();
+            connection.session().producers().onMessageTooLarge();
             return sessionMax;
         }
         return -1;
@@ -82,7 +82,7 @@ public final class InboundFlowControl {
 
     /** Announces a publish, and returns whether it must wait for {@link ProtocolChannel#resume}. */
     public boolean isBlockedByAlarm(String exchange, String routingKey) {
-        connection.session().checkResourceAlarm(exchange, routingKey);
+        connection.session().producers().checkResourceAlarm(exchange, routingKey);
         if (alarm == null) {
             return false;
         }
@@ -99,7 +99,7 @@ public final class InboundFlowControl {
      */
     public void onPublishedDuringAlarm(int bytes, long consumerAllowanceBytes) {
         bytesDuringAlarm += bytes;
-        long excessBytes = bytesDuringAlarm - connection.session().fairShareBytes();
+        long excessBytes = bytesDuringAlarm - connection.session().producers().fairShareBytes();
         if (excessBytes > 0 && (excessBytes > consumerAllowanceBytes || !connection.consumes())) {
             pauses.add(Reason.ALARM);
         }
@@ -159,7 +159,7 @@ public final class InboundFlowControl {
     }
 
     private long parkedLimit() {
-        return Math.min(connection.limits().maxParkedBytes(), connection.session().fairShareBytes());
+        return Math.min(connection.limits().maxParkedBytes(), connection.session().producers().fairShareBytes());
     }
 
     /** Returns the size of the incomplete messages that have no memory reservation. */

@@ -96,7 +96,7 @@ public final class ParkedPublishLimiter {
     private long softLimit() {
         return Math.min(
                 flowAware ? FLOW_AWARE_LIMIT_BYTES : connection.limits().maxParkedBytes(),
-                connection.session().fairShareBytes());
+                connection.session().producers().fairShareBytes());
     }
 
     void onParkedChanged(ParkingProducer producer, long deltaBytes, int deltaMessages) {

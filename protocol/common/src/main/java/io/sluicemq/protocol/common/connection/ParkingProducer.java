@@ -5,7 +5,6 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerOperations;
-import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -91,7 +90,7 @@ public abstract class ParkingProducer extends Producer {
     /** Calls {@link ProducerOperations#publish}. The caller seals the completion. */
     public final int publish(Message message, @Nullable Completion completion) {
         onPublished(message);
-        return connection.session().publish(message, completion, this);
+        return connection.session().producers().publish(message, completion, this);
     }
 
     /** Records a publish that does not pass through {@link #publish}, such as one in a transaction. */
@@ -105,13 +104,13 @@ public abstract class ParkingProducer extends Producer {
         BrokerError.Kind kind = BrokerError.Kind.EXCHANGE;
         String host = connection.session().virtualHost();
         return switch (result) {
-            case BrokerSession.NO_EXCHANGE -> new BrokerError.NotFound(kind, message.exchange(), host);
-            case BrokerSession.INTERNAL_EXCHANGE ->
+            case ProducerOperations.NO_EXCHANGE -> new BrokerError.NotFound(kind, message.exchange(), host);
+            case ProducerOperations.INTERNAL_EXCHANGE ->
                 new BrokerError.NotAllowed(kind, message.exchange(), host, "cannot publish to an internal exchange");
-            case BrokerSession.MATCHING_LIMIT ->
+            case ProducerOperations.MATCHING_LIMIT ->
                 new BrokerError.InvalidArgument(
-                        kind, message.exchange(), host, "message", BrokerSession.MATCHING_LIMIT_REASON);
-            case BrokerSession.NO_ACCESS -> accessError(message);
+                        kind, message.exchange(), host, "message", ProducerOperations.MATCHING_LIMIT_REASON);
+            case ProducerOperations.NO_ACCESS -> accessError(message);
             default -> throw new IllegalArgumentException("publish result is not an error: " + result);
         };
     }
@@ -119,7 +118,7 @@ public abstract class ParkingProducer extends Producer {
     private BrokerError accessError(Message message) {
         for (List<String> keys : List.of(List.of(message.routingKey()), message.extraKeys(), message.hiddenKeys())) {
             for (String key : keys) {
-                BrokerError error = connection.session().checkPublishAccess(message.exchange(), key);
+                BrokerError error = connection.session().producers().checkPublishAccess(message.exchange(), key);
                 if (error != null) {
                     return error;
                 }

@@ -460,7 +460,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         List<? extends ProtocolChannel> stopped =
                 channels().stream().filter(ProtocolChannel::stop).toList();
         if (session != null) {
-            session.abortBlockedPublishes();
+            session.producers().abortBlockedPublishes();
             onChannelsStopped();
         }
         stopped.forEach(ProtocolChannel::release);

@@ -115,7 +115,7 @@ public abstract class CreditedConsumer implements ConsumerTarget {
                     callback.onFailure(error);
                     onChanged();
                 });
-        connection.session().subscribe(spec, this, subscribed);
+        connection.session().consumers().subscribe(spec, this, subscribed);
     }
 
     private void onChanged() {

@@ -4,6 +4,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
@@ -35,7 +36,7 @@ public final class SessionTransaction<C extends @Nullable Object> {
         this.transaction = session.beginTransaction(onTimeout);
     }
 
-    /** Returns the same values as {@link BrokerSession#publish}. */
+    /** Returns the same values as {@link ProducerOperations#publish}. */
     public int publish(Message message) {
         return transaction.publish(message);
     }

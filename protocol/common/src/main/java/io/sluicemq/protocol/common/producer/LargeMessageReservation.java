@@ -35,7 +35,7 @@ public final class LargeMessageReservation {
 
     /** Requests the memory, once. {@code onGranted} may run before this method returns. */
     public void request(long bytes, Runnable onGranted) {
-        reservation = connection.session().reserve(bytes, () -> {
+        reservation = connection.session().producers().reserve(bytes, () -> {
             schedule(BASE_TIMEOUT_NANOS + TimeUnit.SECONDS.toNanos(bytes / MIN_BYTES_PER_SECOND));
             onGranted.run();
         });

@@ -57,7 +57,7 @@ public abstract class ProducerWindow {
 
     /** Starts reserving capacity for a producer with a fixed destination. */
     public final void open(String exchange, String routingKey) {
-        credits = connection.session().openCredit(exchange, routingKey, producer(), new CreditListener());
+        credits = connection.session().producers().openCredit(exchange, routingKey, producer(), new CreditListener());
     }
 
     public final int remaining() {
@@ -79,7 +79,7 @@ public abstract class ProducerWindow {
 
     /** While the message size is unknown, more than one credit could overrun the address or memory limit. */
     private boolean isProbing() {
-        return !estimated && ((credits != null && credits.isLimited()) || connection.session().isResourceAlarmActive());
+        return !estimated && ((credits != null && credits.isLimited()) || connection.session().producers().isResourceAlarmActive());
     }
 
     /** Tops up the credit if possible. Call after each publish, and when parked publishes or alarms change. */

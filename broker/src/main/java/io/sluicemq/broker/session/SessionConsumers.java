@@ -1,0 +1,225 @@
+package io.sluicemq.broker.session;
+
+import static io.sluicemq.broker.session.ServerSession.rejectIf;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.ConsumerOperations;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.DeliveryConstraint;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.memory.MemoryBudget;
+import io.sluicemq.broker.metrics.ProtocolCounters;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.options.ArgumentValidator;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+
+/** A session's consumers, gets and direct reply-to addresses. */
+@LoopOwned
+public final class SessionConsumers implements ConsumerOperations {
+
+    private final ServerSession session;
+    private final VirtualHost host;
+    private final LoopContext context;
+    private final SessionRegistry registry;
+    private final SessionBudget budget;
+    private final Authorizer authorizer;
+    private final ProtocolCounters protocol;
+    private final Set<ConsumerProxy> consumers = new HashSet<>();
+    private final Set<DirectReplyAddress> replyAddresses = new HashSet<>();
+    private boolean usesNoLocal;
+    private long unwrittenReplyBytes;
+
+    SessionConsumers(
+            ServerSession session, SessionRegistry registry, SessionBudget budget, Authorizer authorizer,
+            ProtocolCounters protocol) {
+        this.session = session;
+        this.host = session.host();
+        this.context = registry.context;
+        this.registry = registry;
+        this.budget = budget;
+        this.authorizer = authorizer;
+        this.protocol = protocol;
+    }
+
+    List<ConsumerProxy> snapshot() {
+        return List.copyOf(consumers);
+    }
+
+    int count() {
+        return consumers.size();
+    }
+
+    boolean usesNoLocal() {
+        return usesNoLocal;
+    }
+
+    @Override
+    public void subscribe(ConsumerSpec consumerSpec, ConsumerTarget target, Callback<ConsumerHandle> callback) {
+        usesNoLocal |= consumerSpec.noLocal();
+        if (rejectIf(authorizer.read(consumerSpec.queue()), callback)
+                || rejectIf(
+                        ArgumentValidator.CONSUMER.check(consumerSpec.queue(), host.name(), consumerSpec.arguments()),
+                        callback)) {
+            return;
+        }
+        QueueProxy proxy = session.topology().accessibleQueue(consumerSpec.queue(), callback);
+        if (proxy == null || rejectIf(budget.reserve(SessionBudget.bytesOf(consumerSpec)), callback)) {
+            return;
+        }
+        CrossLoopCallback<ConsumerHandle> response = session.crossLoop(callback);
+        QueueConsumer consumer = proxy.newConsumer(consumerSpec, target, context.loop, session);
+        ConsumerProxy handle = new ConsumerProxy(session, proxy, consumer, target);
+        consumers.add(handle);
+        protocol.consumers++;
+        proxy.run(context.loop, () -> {
+            Queue queue = proxy.queue();
+            BrokerError locked = session.topology().checkLock(queue);
+            BrokerError error = locked != null ? locked : queue.subscribe(consumer);
+            if (error != null) {
+                queue.loop().send(context.loop, () -> {
+                    removeConsumer(handle);
+                    response.failed(context.loop, error);
+                });
+            } else {
+                response.done(queue.loop(), handle);
+                queue.startDeliveries(consumer);
+            }
+        });
+    }
+
+    boolean hasConsumer(ConsumerProxy handle) {
+        return consumers.contains(handle);
+    }
+
+    void removeConsumer(ConsumerProxy handle) {
+        if (consumers.remove(handle)) {
+            protocol.consumers--;
+            budget.adjust(-SessionBudget.bytesOf(handle.spec()));
+        }
+    }
+
+    @Override
+    public void get(String name, boolean settled, DeliveryConstraint constraint, Callback<Delivery> callback) {
+        get(name, settled, constraint, reason -> session.requestClose("acknowledgement timed out. " + reason), callback);
+    }
+
+    @Override
+    public void get(
+            String name, boolean settled, DeliveryConstraint constraint, Consumer<String> onAckTimeout,
+            Callback<Delivery> callback) {
+        if (rejectIf(authorizer.read(name), callback)) {
+            return;
+        }
+        QueueProxy proxy = session.topology().accessibleQueue(name, callback);
+        if (proxy == null) {
+            return;
+        }
+        CrossLoopCallback<Delivery> response = session.crossLoop(callback);
+        ConsumerSpec once = new ConsumerSpec(
+                name, "", settled, false, false, 0, false, 0,
+                session.isAdmin() ? Map.of(QueueConsumer.ADMIN_ARGUMENT, true) : Map.of());
+        QueueConsumer consumer = proxy.newConsumer(
+                once, new GetTarget(constraint, onAckTimeout, callback), context.loop, session);
+        proxy.run(context.loop, () -> {
+            Queue queue = proxy.queue();
+            if (queue.isRemoved()) {
+                response.failed(queue.loop(), host.noQueue(name));
+            } else if (session.topology().checkLock(queue) instanceof BrokerError locked) {
+                response.failed(queue.loop(), locked);
+            } else if (!settled && !session.isAdmin() && queue.unackedAtLimit(session) > 0) {
+                response.failed(queue.loop(), new BrokerError.LimitReached(
+                        "unacknowledged messages", name, host.name(), queue.unackedAtLimit(session)));
+            } else {
+                queue.get(consumer, () -> response.done(queue.loop(), null));
+            }
+        });
+    }
+
+    /** Receives the single message of a get. */
+    private record GetTarget(DeliveryConstraint constraint, Consumer<String> onTimeout, Callback<Delivery> callback)
+            implements ConsumerTarget {
+
+        @Override
+        public void onAckTimeout(String reason) {
+            onTimeout.accept(reason);
+        }
+
+        @Override
+        public void deliver(Delivery delivery) {
+            callback.onSuccess(delivery);
+        }
+
+        @Override
+        public void onCancelled(String reason) {
+            throw new IllegalStateException("a get request cannot be cancelled");
+        }
+
+        @Override
+        public void disconnectSlowConsumer(DisconnectScope cut) {
+            throw new IllegalStateException("a get request cannot be a slow consumer");
+        }
+
+        @Override
+        public long sentBytes() {
+            return 0;
+        }
+    }
+
+    @Override
+    public ReplyAddress openReplyAddress(ConsumerTarget target) {
+        context.loop.assertCurrent();
+        DirectReplyAddress address = DirectReplyAddress.open(session, registry, host.newName(), target);
+        replyAddresses.add(address);
+        return address;
+    }
+
+    void removeReplyAddress(DirectReplyAddress address) {
+        replyAddresses.remove(address);
+    }
+
+    long unwrittenReplyBytes() {
+        return unwrittenReplyBytes;
+    }
+
+    /** Adjusts the bytes of direct replies not yet written to the socket. */
+    void unwrittenReplies(long deltaBytes) {
+        long before = unwrittenReplyBytes;
+        unwrittenReplyBytes += deltaBytes;
+        context.memory.adjust(
+                deltaBytes, MemoryBudget.largePart(unwrittenReplyBytes) - MemoryBudget.largePart(before));
+    }
+
+    @Override
+    public void findReplyAddress(String name, Callback<Boolean> callback) {
+        if (host.replyRoutes().find(name) != null) {
+            callback.onSuccess(true);
+            return;
+        }
+        CrossLoopCallback<Boolean> response = session.crossLoop(callback);
+        int index = name.startsWith(ReplyAddress.PREFIX) ? DirectReplyAddress.loopOf(name, registry.peers.length) : -1;
+        if (index < 0) {
+            callback.onSuccess(false);
+            return;
+        }
+        SessionRegistry target = registry.peers[index];
+        context.loop.send(target.context.loop,
+                () -> response.done(target.context.loop, target.replyAddresses.containsKey(name)));
+    }
+
+    void closeReplyAddresses() {
+        List.copyOf(replyAddresses).forEach(DirectReplyAddress::close);
+    }
+}

@@ -1,0 +1,365 @@
+package io.sluicemq.broker.session;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.ProducerCredits;
+import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.admission.PublishDeferrer;
+import io.sluicemq.broker.admission.RouteProbe;
+import io.sluicemq.broker.admission.credit.CreditReservation;
+import io.sluicemq.broker.bridge.BridgeSession;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.transaction.LocalTransaction;
+import io.sluicemq.broker.transaction.SessionTransactions;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.time.Duration;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+
+/** Routes a session's messages and applies flow control to its producers and transactions. */
+@LoopOwned
+public final class SessionProducers implements BridgeSession.Producers, CreditReservation.Owner, LocalTransaction.Owner {
+
+    private final ServerSession session;
+    private final VirtualHost host;
+    private final LoopContext context;
+    private final SessionRegistry registry;
+    private final SessionBudget budget;
+    private final Authorizer authorizer;
+    private final RouteCache routeCache;
+    private final AdmissionController admission;
+    private final PublishHandler publisher;
+    private final SessionAlarmState alarm;
+    private final Set<CreditReservation> credits = new LinkedHashSet<>(0);
+    private RoutingResult lastRoute = RoutingResult.EMPTY;
+
+    SessionProducers(
+            ServerSession session, SessionSpec spec, SessionRegistry registry, SessionBudget budget,
+            Authorizer authorizer) {
+        this.session = session;
+        this.host = session.host();
+        this.context = registry.context;
+        this.registry = registry;
+        this.budget = budget;
+        this.authorizer = authorizer;
+        this.routeCache = new RouteCache(registry.routingScratch, budget::chargeWork);
+        this.admission = new AdmissionController(
+                context.loop, context.counters, context.memory, context.metrics.blockedProducers,
+                spec.name(), false);
+        this.publisher = new PublishHandler(context, admission, host.name());
+        this.alarm = new SessionAlarmState(context, spec);
+    }
+
+    @Override
+    public Loop loop() {
+        return context.loop;
+    }
+
+    @Override
+    public VirtualHost host() {
+        return host;
+    }
+
+    @Override
+    public AdmissionController admission() {
+        return admission;
+    }
+
+    @Override
+    public boolean isAdmin() {
+        return session.isAdmin();
+    }
+
+    @Override
+    public boolean usesNoLocal() {
+        return session.consumers().usesNoLocal();
+    }
+
+    @Override
+    public long maxMessageBytes() {
+        return Math.min(session.principal().usage().messageBytes().get(), host.usage().messageBytes().get());
+    }
+
+    @Override
+    public void onMessageTooLarge() {
+        long userLimit = session.principal().usage().messageBytes().get();
+        long hostLimit = host.usage().messageBytes().get();
+        context.metrics.limitExceeded(
+                "message over the limit of " + Math.min(userLimit, hostLimit) + " bytes for '"
+                        + (userLimit <= hostLimit ? session.user() : host.name()) + "', sent by " + session);
+    }
+
+    @Override
+    public SessionTransactions transactions() {
+        return alarm.transactions;
+    }
+
+    SessionAlarmState alarm() {
+        return alarm;
+    }
+
+    @Override
+    public boolean isResourceAlarmActive() {
+        return context.alarms.isActive();
+    }
+
+    @Override
+    public void checkResourceAlarm(String exchange, String routingKey) {
+        if (context.alarms.isActive()) {
+            alarm.onPublish(routeFor(RouteProbe.of(exchange, routingKey)), false);
+        }
+    }
+
+    @Override
+    public boolean isBlockedByAlarm(RoutingResult route) {
+        boolean blocked = alarm.reason(route, false) != null;
+        if (blocked) {
+            alarm.onPublish(route, false);
+        }
+        return blocked;
+    }
+
+    @Override
+    public BrokerError checkPublishAccess(String exchange, String routingKey) {
+        context.loop.assertCurrent();
+        return authorizer.publishTo(exchange, routingKey);
+    }
+
+    @Override
+    public int checkExchange(String name) {
+        Exchange<QueueProxy> exchange = host.table().exchange(name);
+        if (exchange == null) {
+            return name.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX) && host.replyRoutes().find(name) != null ? 0 : NO_EXCHANGE;
+        }
+        return exchange.isInternal() ? INTERNAL_EXCHANGE : 0;
+    }
+
+    @Override
+    public int publish(Message message, Completion completion, Producer producer) {
+        assert context.loop.isCurrent();
+        if (isDirectReply(message)) {
+            spendUnreserved(producer);
+            if (!hasValidReplyAddress(message)) {
+                return 0;
+            }
+            sendDirectReply(message);
+            return 1;
+        }
+        int reached = route(message);
+        if (reached < 0) {
+            spendUnreserved(producer);
+            return reached;
+        }
+        context.counters.published++;
+        RoutingResult route = lastRoute;
+        if (completion != null) {
+            completion.trackWith(context.metrics.confirmMetrics);
+        }
+        if (producer != null) {
+            producer.onRouted(reached);
+        }
+        publisher.publish(message, route, host.multicastAccount(message.exchange(), message.routingKey()), completion,
+                producer);
+        return reached;
+    }
+
+    @Override
+    public void deferBlockedPublishes(Duration delay) {
+        admission.deferWith(new PublishDeferrer(admission, delay.toNanos(), name -> host.table().queue(name),
+                (queue, done) -> session.topology().declareAuthorized(
+                        queue, null, Callback.of(_ -> done.run(), _ -> done.run()))));
+    }
+
+    private static void spendUnreserved(Producer producer) {
+        if (producer != null && producer.credit() instanceof CreditReservation credit) {
+            credit.spendUnreserved();
+        }
+    }
+
+    @Override
+    public ProducerCredits openCredit(String exchange, String routingKey, Producer producer,
+            ProducerCredits.Listener target) {
+        context.loop.assertCurrent();
+        if (producer.credit() != null) {
+            throw new IllegalStateException(producer.description() + " already has a credit reservation");
+        }
+        host.addRouteWatchers(1);
+        CreditReservation credit = new CreditReservation(
+                this, registry.credits(), exchange, routingKey, producer, target);
+        credits.add(credit);
+        producer.credit(credit);
+        return credit;
+    }
+
+    @Override
+    public void closed(CreditReservation credit) {
+        host.addRouteWatchers(-1);
+        credits.remove(credit);
+    }
+
+    @Override
+    public int route(Message message) {
+        int size = routeCache.find(host.table(), message, authorizer);
+        lastRoute = routeCache.route();
+        if ((size == 0 || size == NO_EXCHANGE)
+                && host.replyRoutes().find(BridgeQueueSpec.replyAddressOf(message)) instanceof RoutingResult remote) {
+            lastRoute = remote;
+            size = remote.size();
+        }
+        if (size == MATCHING_LIMIT) {
+            context.metrics.limitExceeded("message to exchange '" + message.exchange() + "' in vhost '" + host.name()
+                    + "' over the matching work limit, published by " + session);
+            return MATCHING_LIMIT;
+        }
+        if (size > 0) {
+            message.hiddenKeys(List.of()); // message memory does not count them
+        }
+        if (size > 0 && lastRoute.isSelective()) {
+            budget.chargeWork(lastRoute.filterCost(message));
+            lastRoute = lastRoute.forMessage(message, session.clientId());
+            size = lastRoute.size();
+        }
+        if (size > 0 && message.duplicateId() != null) {
+            publisher.duplicates.scope(message, lastRoute);
+        }
+        if (size > 1) {
+            budget.chargeFanOut(size);
+        }
+        if (size >= 0) {
+            alarm.onPublish(lastRoute, message.durable());
+        }
+        return size;
+    }
+
+    @Override
+    public RoutingResult routeFor(Message example) {
+        return routeCache.find(host.table(), example, null) < 0 ? RoutingResult.EMPTY : routeCache.route();
+    }
+
+    @Override
+    public RoutingResult lastRoute() {
+        return lastRoute;
+    }
+
+    @Override
+    public boolean isDirectReply(Message message) {
+        return message.exchange().isEmpty()
+                && message.routingKey().startsWith(ReplyAddress.PREFIX)
+                && host.replyRoutes().find(message.routingKey()) == null;
+    }
+
+    @Override
+    public boolean hasValidReplyAddress(Message message) {
+        return DirectReplyAddress.loopOf(message.routingKey(), registry.peers.length) >= 0;
+    }
+
+    @Override
+    public void sendDirectReply(Message message) {
+        int index = DirectReplyAddress.loopOf(message.routingKey(), registry.peers.length);
+        context.counters.published++;
+        SessionRegistry target = registry.peers[index];
+        if (target == registry) {
+            DirectReplyAddress.deliver(registry, message);
+        } else {
+            context.crossLoop.onSent(target.context.loop, message.sizeBytes());
+            context.loop.send(target.context.loop, () -> {
+                target.context.crossLoop.onReceived(context.crossLoop, message.sizeBytes());
+                DirectReplyAddress.deliver(target, message);
+            });
+        }
+    }
+
+    @Override
+    public boolean congested(Runnable resume) {
+        return context.crossLoop.congested(resume);
+    }
+
+    @Override
+    public void addBufferedBytes(long deltaBytes) {
+        alarm.addBufferedBytes(deltaBytes);
+        context.memory.adjust(deltaBytes);
+    }
+
+    @Override
+    public long fairShareBytes() {
+        return context.memory.fairShareBytes(registry.sessions.size(), alarm.isBlocked());
+    }
+
+    @Override
+    public Reservation reserve(long bytes, Runnable granted) {
+        return context.memory.budget().reserve(context.loop, bytes, granted);
+    }
+
+    @Override
+    public long transactionTimeoutMillis() {
+        return host.transactionTimeoutMillis();
+    }
+
+    @Override
+    public boolean isBlocked() {
+        return alarm.isBlocked();
+    }
+
+    @Override
+    public void onCommitParked(RoutingResult route) {
+        alarm.onPublish(route, false);
+    }
+
+    @Override
+    public long maxTransactionBytes() {
+        return host.maxTransactionBytes();
+    }
+
+    @Override
+    public void publishRouted(
+            Message message,
+            RoutingResult route,
+            CapacityAccount multicast,
+            Completion completion,
+            Producer producer,
+            boolean onCredit) {
+        context.counters.published++;
+        producer.onRouted(route.size());
+        alarm.onPublish(route, message.durable());
+        if (onCredit) {
+            publisher.publish(message, route, multicast, completion, producer);
+        } else {
+            publisher.publish(message, route, multicast, completion, producer, null);
+        }
+    }
+
+    @Override
+    public void abortBlockedPublishes() {
+        context.loop.assertCurrent();
+        List.copyOf(credits).forEach(CreditReservation::close);
+        int dropped = admission.close();
+        if (dropped > 0) {
+            registry.logDropped(session, dropped);
+        }
+    }
+
+    /** Releases the buffered bytes and drops what is blocked. */
+    void close() {
+        addBufferedBytes(-alarm.bufferedBytes());
+        abortBlockedPublishes();
+    }
+
+    @Override
+    public String toString() {
+        return session.toString();
+    }
+}

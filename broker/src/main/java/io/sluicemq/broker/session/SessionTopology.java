@@ -1,0 +1,289 @@
+package io.sluicemq.broker.session;
+
+import static io.sluicemq.broker.session.ServerSession.rejectIf;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.options.ArgumentValidator;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
+import io.sluicemq.broker.vhost.TopologyWriter;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.List;
+
+/** Authorizes a session's topology requests and sends each to the loop of its virtual host or queue. */
+@LoopOwned
+public final class SessionTopology implements TopologyOperations {
+
+    private final ServerSession session;
+    private final VirtualHost host;
+    private final LoopContext context;
+    private final Authorizer authorizer;
+
+    SessionTopology(ServerSession session, Authorizer authorizer) {
+        this.session = session;
+        this.host = session.host();
+        this.context = session.context();
+        this.authorizer = authorizer;
+    }
+
+    @Override
+    public void declareExchange(ExchangeSpec exchange, Callback<Void> callback) {
+        if (rejectIf(authorizer.declareExchange(exchange), callback)
+                || rejectIf(ArgumentValidator.EXCHANGE.check(exchange.name(), host.name(), exchange.arguments()),
+                        callback)) {
+            return;
+        }
+        CrossLoopCallback<Void> response = session.crossLoop(authorizer.trackOwnership(exchange, callback));
+        host.change(context.loop, topology -> topology.declareExchange(session, exchange, response));
+    }
+
+    @Override
+    public void findExchange(String name, Callback<Void> callback) {
+        context.loop.assertCurrent();
+        if (host.table().exchange(name) == null) {
+            callback.onFailure(host.noExchange(name));
+        } else {
+            callback.onSuccess(null);
+        }
+    }
+
+    @Override
+    public void describeExchange(String name, Callback<ExchangeSpec> callback) {
+        context.loop.assertCurrent();
+        Exchange<QueueProxy> exchange = host.table().exchange(name);
+        if (exchange == null) {
+            callback.onFailure(host.noExchange(name));
+        } else {
+            var spec = exchange.spec();
+            callback.onSuccess(new ExchangeSpec(
+                    name, spec.type().label(), spec.durable(), spec.autoDelete(), spec.internal(),
+                    spec.arguments().asMap()));
+        }
+    }
+
+    @Override
+    public void deleteExchange(String name, boolean ifUnused, Callback<Void> callback) {
+        if (rejectIf(authorizer.deleteExchange(name), callback)) {
+            return;
+        }
+        CrossLoopCallback<Void> response = session.crossLoop(callback);
+        host.change(context.loop, topology -> topology.deleteExchange(name, ifUnused, response));
+    }
+
+    @Override
+    public void bind(BindingSpec binding, Callback<Void> callback) {
+        if (rejectIf(authorizer.bind(binding), callback)
+                || rejectIf(ArgumentValidator.BINDING.check(binding.source(), host.name(), binding.arguments()),
+                        callback)) {
+            return;
+        }
+        CrossLoopCallback<Void> response = session.crossLoop(callback);
+        host.change(context.loop, topology -> topology.bind(session, binding, response));
+    }
+
+    @Override
+    public void unbind(BindingSpec binding, Callback<Void> callback) {
+        if (rejectIf(authorizer.bind(binding), callback)) {
+            return;
+        }
+        CrossLoopCallback<Void> response = session.crossLoop(callback);
+        host.change(context.loop, topology -> topology.unbind(session, binding, response));
+    }
+
+    @Override
+    public void findBindings(BindingSpec like, Callback<List<BindingSpec>> callback) {
+        if (rejectIf(authorizer.bind(like), callback)) {
+            return;
+        }
+        String to = like.destination();
+        List<Binding> all = like.toExchange() ? host.table().bindingsToExchange(to) : host.table().bindingsToQueue(to);
+        callback.onSuccess(all.stream()
+                .filter(each -> each.source().equals(like.source()) && each.routingKey().equals(like.routingKey()))
+                .map(each -> new BindingSpec(
+                        like.source(), to, like.toExchange(), like.routingKey(), each.arguments().asMap()))
+                .toList());
+    }
+
+    @Override
+    public void isBound(String exchange, String queue, String routingKey, Callback<BindingStatus> callback) {
+        context.loop.assertCurrent();
+        callback.onSuccess(bound(host.table(), exchange, queue, routingKey));
+    }
+
+    private static BindingStatus bound(
+            RoutingTable<QueueProxy> table, String exchange, String queue, String routingKey) {
+        if (table.exchange(exchange) == null) {
+            return BindingStatus.NO_EXCHANGE;
+        }
+        if (queue != null && table.queue(queue) == null) {
+            return BindingStatus.NO_QUEUE;
+        }
+        if (table.hasBinding(exchange, queue, routingKey)) {
+            return BindingStatus.YES;
+        }
+        if (queue == null) {
+            return routingKey == null ? BindingStatus.NO_BINDINGS : BindingStatus.KEY_NOT_BOUND;
+        }
+        return routingKey == null ? BindingStatus.QUEUE_NOT_BOUND : BindingStatus.QUEUE_NOT_BOUND_WITH_KEY;
+    }
+
+    @Override
+    public void declareQueue(QueueSpec queue, Callback<QueueStatus> callback) {
+        declareQueue(queue, null, callback);
+    }
+
+    @Override
+    public void declareBoundQueue(QueueSpec queue, String exchange, String routingKey, Callback<QueueStatus> callback) {
+        declareQueue(queue, new TopologyWriter.InitialBinding(exchange, routingKey), callback);
+    }
+
+    private void declareQueue(QueueSpec queue, TopologyWriter.InitialBinding bound, Callback<QueueStatus> callback) {
+        if (rejectIf(authorizer.declareQueue(queue, bound), callback)
+                || rejectIf(ArgumentValidator.QUEUE.check(queue.name(), host.name(), queue.arguments()), callback)) {
+            return;
+        }
+        declareAuthorized(host.policies().withDefaultType(queue, session.addresses().queueSpec(queue.name())), bound, callback);
+    }
+
+    void declareAuthorized(QueueSpec queue, TopologyWriter.InitialBinding bound,
+            Callback<QueueStatus> callback) {
+        CrossLoopCallback<QueueStatus> response = session.crossLoop(callback);
+        QueueOptions options;
+        try {
+            QueueOptions.checkDeadLetterStrategy(queue, host.name());
+            options = QueueOptions.parse(queue, host.name(), host.filters());
+        } catch (QueueOptions.InvalidQueueArgumentException e) {
+            // For an existing queue, the mismatch is a more useful error than the invalid argument.
+            QueueProxy existing = host.table().queue(queue.name());
+            BrokerError mismatch = existing == null
+                    ? null
+                    : QueueRedeclarationCheck.mismatch(existing.queue().spec(), queue, host.name());
+            callback.onFailure(mismatch == null ? e.error() : mismatch);
+            return;
+        }
+        host.change(context.loop, topology -> topology.declareQueue(session, queue, options, bound, response));
+    }
+
+    /** Returns the queue, or fails the callback and returns null if it is missing or locked. */
+    QueueProxy accessibleQueue(String name, Callback<?> callback) {
+        context.loop.assertCurrent();
+        QueueProxy proxy = host.table().queue(name);
+        if (proxy == null) {
+            callback.onFailure(host.noQueue(name));
+            return null;
+        }
+        if (proxy.queue().isLockedFor(session)) {
+            callback.onFailure(new BrokerError.Locked(name, host.name()));
+            return null;
+        }
+        return proxy;
+    }
+
+    @Override
+    public QueueLocks newQueueLocks() {
+        return new QueueLockHolder(session, authorizer);
+    }
+
+    /** Returns the error if another connection has locked the queue, otherwise null. Call on the queue's loop. */
+    BrokerError checkLock(Queue queue) {
+        return !session.isAdmin() && queue.lockHolder() instanceof QueueLockHolder holder && !holder.belongsTo(session)
+                ? new BrokerError.Locked(queue.name(), host.name())
+                : null;
+    }
+
+    @Override
+    public void findQueue(String name, Callback<QueueStatus> callback) {
+        QueueProxy proxy = accessibleQueue(name, callback);
+        if (proxy != null) {
+            CrossLoopCallback<QueueStatus> response = session.crossLoop(callback);
+            Runnable inspect = () -> {
+                Queue queue = proxy.queue();
+                queue.markUsed();
+                response.complete(queue.loop(), queue.isRemoved() ? host.noQueue(name) : null, queue.status());
+            };
+            if (proxy.home() == context) {
+                // Run after work already sent to the queue, which the caller may have seen confirmed.
+                context.loop.execute(inspect);
+            } else {
+                proxy.run(context.loop, inspect);
+            }
+        }
+    }
+
+    @Override
+    public void describeQueue(String name, Callback<QueueSpec> callback) {
+        context.loop.assertCurrent();
+        QueueProxy proxy = host.table().queue(name);
+        if (proxy == null) {
+            callback.onFailure(host.noQueue(name));
+        } else {
+            callback.onSuccess(proxy.queue().spec());
+        }
+    }
+
+    @Override
+    public void deleteQueue(String name, boolean ifUnused, boolean ifEmpty, Callback<Long> callback) {
+        if (rejectIf(authorizer.deleteQueue(name), callback)) {
+            return;
+        }
+        QueueProxy proxy = accessibleQueue(name, callback);
+        if (proxy != null) {
+            CrossLoopCallback<Long> response = session.crossLoop(callback);
+            proxy.run(context.loop, () -> {
+                Queue queue = proxy.queue();
+                long messages = queue.ready();
+                BrokerError locked = checkLock(queue);
+                BrokerError error = locked != null ? locked : queue.removeIf(ifUnused, ifEmpty);
+                if (error != null) {
+                    response.failed(queue.loop(), error);
+                } else {
+                    proxy.whenDurable(() -> host.respondAfterRemoval(queue.loop(), response, messages));
+                }
+            });
+        }
+    }
+
+    @Override
+    public void purgeQueue(String name, Callback<Long> callback) {
+        if (rejectIf(authorizer.read(name), callback)) {
+            return;
+        }
+        QueueProxy proxy = accessibleQueue(name, callback);
+        if (proxy != null) {
+            CrossLoopCallback<Long> response = session.crossLoop(callback);
+            proxy.run(context.loop, () -> {
+                Queue queue = proxy.queue();
+                if (queue.isRemoved()) {
+                    response.failed(queue.loop(), host.noQueue(name));
+                } else if (checkLock(queue) instanceof BrokerError locked) {
+                    response.failed(queue.loop(), locked);
+                } else {
+                    long messages = queue.purge();
+                    proxy.whenDurable(() -> response.done(queue.loop(), messages));
+                }
+            });
+        }
+    }
+
+    public void pauseQueue(String name, boolean paused, Callback<Void> callback) {
+        QueueProxy proxy = accessibleQueue(name, callback);
+        if (proxy != null) {
+            CrossLoopCallback<Void> response = session.crossLoop(callback);
+            proxy.run(context.loop, () -> {
+                Queue queue = proxy.queue();
+                queue.pauseDeliveries(paused);
+                response.complete(queue.loop(), queue.isRemoved() ? host.noQueue(name) : null, null);
+            });
+        }
+    }
+}
