@@ -10,7 +10,7 @@ import java.util.regex.Pattern;
  * are accepted, because applications use them as labels. Only requests are checked, so stored definitions always load.
  */
 public enum ArgumentValidator {
-    /** {@link QueueOptions} checks the names with a Qpid prefix. The camel-case names are Qpid Broker-J attributes. */
+    /** {@link QpidArguments} checks the names with a Qpid prefix. The camel-case names are Broker-J attributes. */
     QUEUE(
             "x-max-age",
             "x-stream-*",

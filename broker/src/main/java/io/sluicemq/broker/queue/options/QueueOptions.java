@@ -1,7 +1,6 @@
 package io.sluicemq.broker.queue.options;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
@@ -32,25 +31,13 @@ import java.util.function.Function;
  * x-queue-type               classic, quorum             quorum requires a durable queue
  * x-queue-mode               default, lazy               ignored; paging is automatic
  * x-queue-master-locator, x-queue-leader-locator, x-queue-version, x-ha-policy    ignored
- * qpid.lifetime_policy       PERMANENT, DELETE_ON_CONNECTION_CLOSE, DELETE_ON_NO_OUTBOUND_LINKS, DELETE_ON_NO_LINKS,
- *                            DELETE_ON_NO_INBOUND_LINKS (rejected)
- * qpid.exclusivity_policy    NONE, CONNECTION; others are rejected
- * qpid.priorities, x-qpid-priorities           levels, 1 to 256
- * qpid.max_count, qpid.max_size                as x-max-length, x-max-length-bytes
- * qpid.policy_type           ring (drop-head), reject (reject-publish, default)
- * x-qpid-maximum-delivery-count                as x-delivery-limit, counting the last delivery; 0 for none
- * qpid.last_value_queue_key, lvqKey            as x-last-value-key
- * qpid.last_value_queue      0, 1                        as x-last-value-key with the header qpid.LVQ_key
- * qpid.group_header_key      header name                 groups messages by this header instead of their group ID
- * qpid.shared_msg_group      0, 1                        frees a group whenever it has no unacknowledged messages
  * no-local                   boolean                     drops messages published by the owning connection
  * x-filter                   selector                    only matching messages are routed to the queue
  * x-no-local                 client ID                   messages from this client are not routed to the queue
  * </pre>
  *
  * {@link ArgumentValidator} handles {@code x-consumer-timeout} and the unsupported arguments of other brokers.
- * Other arguments are stored but have no effect, as clients expect. Unknown
- * {@code qpid.} and {@code x-qpid-} arguments are rejected, because they would change the queue's behaviour.
+ * {@link QpidArguments} translates those of Qpid. Other arguments are stored but have no effect, as clients expect.
  */
 public record QueueOptions(
         boolean durable,
@@ -232,7 +219,13 @@ public record QueueOptions(
      */
     public static QueueOptions parse(QueueSpec spec, String virtualHost, Function<String, MessageFilter> filters)
             throws InvalidQueueArgumentException {
-        ArgumentReader in = new ArgumentReader(spec.name(), virtualHost, spec.arguments());
+        ArgumentReader declared = new ArgumentReader(spec.name(), virtualHost, spec.arguments());
+        // These arguments must be valid even if an alias overrides them.
+        overflow(declared);
+        maxPriority(declared);
+        deliveryLimit(declared);
+        QpidArguments qpid = QpidArguments.parse(spec, declared);
+        ArgumentReader in = qpid.standard();
         String type = in.text("x-queue-type", "classic");
         switch (type) {
             case "classic" -> {}
@@ -246,80 +239,54 @@ public record QueueOptions(
         }
         in.oneOf("x-queue-mode", "default", "default", "lazy");
 
-        long maxMessages = in.first("x-max-length", "qpid.max_count");
-        long maxBytes = in.first("x-max-length-bytes", "qpid.max_size");
-        OverflowPolicy overflow =
-                switch (in.oneOf(
-                        "x-overflow", "drop-head", "drop-head", "reject-publish", "reject-publish-dlx")) {
-                    case "reject-publish" -> OverflowPolicy.REJECT_PUBLISH;
-                    case "reject-publish-dlx" -> OverflowPolicy.REJECT_PUBLISH_DLX;
-                    default -> OverflowPolicy.DROP_HEAD;
-                };
-        // Qpid rejects by default, so its limits alone must not discard accepted messages.
-        boolean qpidLimit = (in.has("qpid.max_count") || in.has("qpid.max_size")) && !in.has("x-overflow");
-        if (in.oneOf("qpid.policy_type", qpidLimit ? "reject" : "ring", "ring", "reject").equals("reject")) {
-            overflow = OverflowPolicy.REJECT_PUBLISH;
-        }
-
         String deadLetterExchange = in.text("x-dead-letter-exchange", null);
         String deadLetterRoutingKey = in.text("x-dead-letter-routing-key", null);
         if (deadLetterRoutingKey != null && deadLetterExchange == null) {
             throw in.invalid("x-dead-letter-routing-key", "routing_key_but_no_dlx_defined");
         }
 
-        int maxPriority = (int) in.number("x-max-priority", 0, 0, 255);
-        long levels = Math.max(in.number("qpid.priorities", 0, 1, 256), in.number("x-qpid-priorities", 0, 1, 256));
-        if (levels > 0) {
-            maxPriority = (int) levels - 1;
-        }
-
-        long deliveryLimit = in.number("x-delivery-limit", NONE, Long.MIN_VALUE, Long.MAX_VALUE);
-        if (deliveryLimit < 0 && in.has("x-delivery-limit")) {
-            deliveryLimit = UNLIMITED_DELIVERIES;
-        }
-        long qpidDeliveries = in.number("x-qpid-maximum-delivery-count", 0, 0, Integer.MAX_VALUE);
-        if (qpidDeliveries > 0) {
-            deliveryLimit = qpidDeliveries - 1;
-        }
-
-        String lifetime = in.oneOf(
-                "qpid.lifetime_policy",
-                "PERMANENT",
-                "PERMANENT",
-                "DELETE_ON_CONNECTION_CLOSE",
-                "DELETE_ON_NO_OUTBOUND_LINKS",
-                "DELETE_ON_NO_LINKS");
-        String exclusivity = in.oneOf("qpid.exclusivity_policy", "NONE", "NONE", "CONNECTION");
-        boolean exclusive = spec.exclusive() || exclusivity.equals("CONNECTION");
-        // Qpid JMS also sets auto-delete on a temporary queue, for brokers without lifetime policies.
-        boolean autoDelete = in.has("qpid.lifetime_policy") ? lifetime.startsWith("DELETE_ON_NO_") : spec.autoDelete();
-        in.rejectUnsupported();
-
         return new QueueOptions(
                 spec.durable(),
-                exclusive,
-                autoDelete,
-                spec.exclusive() || lifetime.equals("DELETE_ON_CONNECTION_CLOSE"),
+                qpid.exclusive(),
+                qpid.autoDelete(),
+                qpid.deletedWithConnection(),
                 in.number("x-message-ttl", NONE, 0, ArgumentReader.MAX_MILLIS),
                 in.number("x-expires", NONE, 1, ArgumentReader.MAX_MILLIS),
-                maxMessages,
-                maxBytes,
-                overflow,
+                in.number("x-max-length", NONE, 0, Long.MAX_VALUE),
+                in.number("x-max-length-bytes", NONE, 0, Long.MAX_VALUE),
+                overflow(in),
                 deadLetterExchange,
                 deadLetterRoutingKey,
                 in.text("x-expiry-address", null),
-                maxPriority,
+                maxPriority(in),
                 in.flag("x-single-active-consumer"),
-                deliveryLimit,
+                deliveryLimit(in),
                 type.equals("quorum"),
                 RedeliveryBackoff.UNSET,
                 in.flag("no-local"),
                 BridgeQueueSpec.linkOf(spec) == null ? in.filter("x-filter", filters) : new BridgeQueueFilter(),
                 in.identity("x-no-local"),
                 "at-least-once".equals(String.valueOf(spec.arguments().get("x-dead-letter-strategy"))),
-                in.text("qpid.group_header_key", null),
-                in.qpidFlag("qpid.shared_msg_group"),
-                in.lastValueKey());
+                qpid.groupHeader(),
+                qpid.sharedGroups(),
+                in.text("x-last-value-key", null));
+    }
+
+    private static OverflowPolicy overflow(ArgumentReader in) throws InvalidQueueArgumentException {
+        return switch (in.oneOf("x-overflow", "drop-head", "drop-head", "reject-publish", "reject-publish-dlx")) {
+            case "reject-publish" -> OverflowPolicy.REJECT_PUBLISH;
+            case "reject-publish-dlx" -> OverflowPolicy.REJECT_PUBLISH_DLX;
+            default -> OverflowPolicy.DROP_HEAD;
+        };
+    }
+
+    private static int maxPriority(ArgumentReader in) throws InvalidQueueArgumentException {
+        return (int) in.number("x-max-priority", 0, 0, 255);
+    }
+
+    private static long deliveryLimit(ArgumentReader in) throws InvalidQueueArgumentException {
+        long limit = in.number("x-delivery-limit", NONE, Long.MIN_VALUE, Long.MAX_VALUE);
+        return limit < 0 && in.has("x-delivery-limit") ? UNLIMITED_DELIVERIES : limit;
     }
 
     /** Checks a client's declaration. Recovery does not, because earlier versions stored any value. */
@@ -327,141 +294,5 @@ public record QueueOptions(
             throws InvalidQueueArgumentException {
         new ArgumentReader(spec.name(), virtualHost, spec.arguments())
                 .oneOf("x-dead-letter-strategy", "at-most-once", "at-most-once", "at-least-once");
-    }
-
-    private record ArgumentReader(String queue, String virtualHost, Map<String, Object> values) {
-
-        /** About 100 years, which timers can still represent. */
-        static final long MAX_MILLIS = 3_155_760_000_000L;
-
-        boolean has(String name) {
-            return values.get(name) != null;
-        }
-
-        InvalidQueueArgumentException invalid(String name, String reason) {
-            return new InvalidQueueArgumentException(
-                    new BrokerError.InvalidArgument(Kind.QUEUE, queue, virtualHost, name, reason));
-        }
-
-        String text(String name, String fallback) throws InvalidQueueArgumentException {
-            Object value = values.get(name);
-            if (value == null) {
-                return fallback;
-            }
-            if (value instanceof CharSequence text) {
-                return text.toString();
-            }
-            throw invalid(name, "expected a string, got '" + value + "'");
-        }
-
-        String oneOf(String name, String fallback, String... allowed) throws InvalidQueueArgumentException {
-            String text = text(name, fallback);
-            for (String each : allowed) {
-                if (each.equals(text)) {
-                    return text;
-                }
-            }
-            throw invalid(name, "expected one of " + String.join(", ", allowed) + ", got '" + text + "'");
-        }
-
-        MessageFilter filter(String name, Function<String, MessageFilter> filters)
-                throws InvalidQueueArgumentException {
-            String text = text(name, null);
-            if (text == null) {
-                return null;
-            }
-            if (filters == null) {
-                throw invalid(name, "selectors are not enabled on this broker");
-            }
-            try {
-                return filters.apply(text);
-            } catch (IllegalArgumentException e) {
-                throw invalid(name, e.getMessage());
-            }
-        }
-
-        String lastValueKey() throws InvalidQueueArgumentException {
-            String key = qpidFlag("qpid.last_value_queue") ? "qpid.LVQ_key" : null;
-            return text("x-last-value-key", text("qpid.last_value_queue_key", text("lvqKey", key)));
-        }
-
-        String identity(String name) throws InvalidQueueArgumentException {
-            String identity = text(name, null);
-            if (identity != null && identity.isEmpty()) {
-                throw invalid(name, "expected a client ID, got ''");
-            }
-            return identity;
-        }
-
-        boolean flag(String name) throws InvalidQueueArgumentException {
-            Object value = values.get(name);
-            if (value == null) {
-                return false;
-            }
-            if (value instanceof Boolean flag) {
-                return flag;
-            }
-            throw invalid(name, "expected a boolean, got '" + value + "'");
-        }
-
-        /** Qpid address strings give flags as booleans, numbers or text. */
-        boolean qpidFlag(String name) throws InvalidQueueArgumentException {
-            return switch (String.valueOf(values.get(name))) {
-                case "1", "true" -> true;
-                case "0", "false" -> false;
-                default -> flag(name);
-            };
-        }
-
-        long number(String name, long fallback, long min, long max) throws InvalidQueueArgumentException {
-            Object value = values.get(name);
-            if (value == null) {
-                return fallback;
-            }
-            if (!(value instanceof Number number) || value instanceof Double || value instanceof Float) {
-                throw invalid(name, "expected an integer, got '" + value + "'");
-            }
-            long given = number.longValue();
-            if (given < min || given > max) {
-                throw invalid(
-                        name,
-                        "expected " + min + (max == Long.MAX_VALUE ? " or more" : " to " + max) + ", got " + given);
-            }
-            return given;
-        }
-
-        long first(String name, String otherName) throws InvalidQueueArgumentException {
-            long value = number(name, NONE, 0, Long.MAX_VALUE);
-            if (value != NONE) {
-                return value;
-            }
-            long qpidValue = number(otherName, NONE, 0, Long.MAX_VALUE);
-            return qpidValue == 0 ? NONE : qpidValue; // in Qpid, 0 means unlimited
-        }
-
-        void rejectUnsupported() throws InvalidQueueArgumentException {
-            for (String name : values.keySet()) {
-                boolean known =
-                        switch (name) {
-                            case "qpid.lifetime_policy",
-                                    "qpid.exclusivity_policy",
-                                    "qpid.priorities",
-                                    "x-qpid-priorities",
-                                    "qpid.max_count",
-                                    "qpid.max_size",
-                                    "qpid.last_value_queue",
-                                    "qpid.last_value_queue_key",
-                                    "qpid.policy_type",
-                                    "x-qpid-maximum-delivery-count",
-                                    "qpid.group_header_key", "qpid.shared_msg_group", "x-qpid-description",
-                                    "qpid.description" ->
-                                true;
-                            default -> !name.startsWith("qpid.") && !name.startsWith("x-qpid-");
-                        };
-                if (!known) {
-                    throw invalid(name, "this argument is not supported");
-                }
-            }
-        }
     }
 }
