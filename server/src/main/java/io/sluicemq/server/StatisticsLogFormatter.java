@@ -1,71 +1,76 @@
 package io.sluicemq.server;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.transport.ListenerCounters;
 import java.util.Collection;
+import java.util.List;
+import java.util.Map;
 
 /** Formats the periodic statistics log line: current values, then changes since the last line. Not thread-safe. */
 final class StatisticsLogFormatter {
 
+    /** The counters of rare events, which appear only when they have changed. */
+    private static final List<Map.Entry<Counter, String>> RARE_EVENTS = List.of(
+            Map.entry(Counter.DROPPED_BY_LIMIT, "dropped by length limit"),
+            Map.entry(Counter.DROPPED_BY_EXPIRY, "expired"),
+            Map.entry(Counter.DROPPED_BY_REJECTION, "rejected"),
+            Map.entry(Counter.DEAD_LETTERED, "dead-lettered"),
+            Map.entry(Counter.DROPPED_IN_CYCLES, "dropped in dead-letter cycles"),
+            Map.entry(Counter.DROPPED_REPLIES, "replies dropped"),
+            Map.entry(Counter.DROPPED_BY_POLICY, "dropped by policy"),
+            Map.entry(Counter.REFUSED_BY_POLICY, "rejected by policy"),
+            Map.entry(Counter.DROPPED_UNCONFIRMED, "dropped on connection loss"),
+            Map.entry(Counter.SLOW_CONSUMERS_FOUND, "slow consumers detected"),
+            Map.entry(Counter.CONSUMERS_DISCONNECTED, "slow consumers disconnected"),
+            Map.entry(Counter.FAILED_CHECKS, "failed checks"),
+            Map.entry(Counter.REFUSED_ACCESSES, "access denied"),
+            Map.entry(Counter.REFUSED_BY_USER_LIMIT, "rejected by user limits"));
+
     private final long messageMemoryBytes;
-    private BrokerCounters last;
+    private BrokerCounters last = BrokerCounters.ZERO;
+    private String lastGauges = "";
     private long lastRefused;
 
     StatisticsLogFormatter(long messageMemoryBytes) {
         this.messageMemoryBytes = messageMemoryBytes;
     }
 
-    /** Returns the next line, or null if nothing has changed. */
+    /** Returns the next line, or null if nothing that it shows has changed. */
     String next(BrokerCounters now, Collection<ListenerCounters> listeners) {
         long refused = listeners.stream().mapToLong(ListenerCounters::refused).sum();
-        if (now.equals(last) && refused == lastRefused) {
+        long published = now.published() - last.published();
+        long delivered = now.get(Counter.DELIVERED) - last.get(Counter.DELIVERED);
+        String gauges = gauges(now);
+        StringBuilder events = new StringBuilder();
+        for (Map.Entry<Counter, String> event : RARE_EVENTS) {
+            events.append(unlessZero(event.getValue(), now.get(event.getKey()) - last.get(event.getKey())));
+        }
+        events.append(unlessZero("connections refused", refused - lastRefused));
+        if (gauges.equals(lastGauges) && published == 0 && delivered == 0 && events.isEmpty()) {
             return null;
         }
-        long published = last == null ? 0 : last.published();
-        long delivered = last == null ? 0 : last.delivered();
-        var line = new StringBuilder()
-                .append("Statistics: connections ").append(now.connections())
-                .append(", channels ").append(now.channels())
-                .append(", queues ").append(now.queues())
-                .append(", consumers ").append(now.consumers())
-                .append(", ready ").append(now.readyMessages())
-                .append(", unacknowledged ").append(now.unsettledMessages())
-                .append(now.delayedMessages() == 0 ? "" : ", delayed " + now.delayedMessages())
-                .append(now.parkedMessages() == 0 ? "" : ", blocked publishes " + now.parkedMessages())
-                .append(now.slowConsumers() == 0 ? "" : ", slow consumers " + now.slowConsumers())
-                .append(now.keptLinks() == 0
-                        ? ""
-                        : ", suspended links " + now.keptLinks() + " with " + now.keptDeliveries() + " deliveries")
-                .append(", message memory ").append(now.messageBytes() >> 20)
-                .append(" of ").append(messageMemoryBytes >> 20).append(" MiB; since last report: published ")
-                .append(now.published() - published)
-                .append(", delivered ").append(now.delivered() - delivered);
-        append(line, "dropped by length limit", now.droppedByLimit(), last == null ? 0 : last.droppedByLimit());
-        append(line, "expired", now.droppedByExpiry(), last == null ? 0 : last.droppedByExpiry());
-        append(line, "rejected", now.droppedByRejection(), last == null ? 0 : last.droppedByRejection());
-        append(line, "dead-lettered", now.deadLettered(), last == null ? 0 : last.deadLettered());
-        append(line, "dropped in dead-letter cycles", now.droppedInCycles(), last == null ? 0 : last.droppedInCycles());
-        append(line, "replies dropped", now.droppedReplies(), last == null ? 0 : last.droppedReplies());
-        append(line, "dropped by policy", now.droppedByPolicy(), last == null ? 0 : last.droppedByPolicy());
-        append(line, "rejected by policy", now.refusedByPolicy(), last == null ? 0 : last.refusedByPolicy());
-        append(line, "dropped on connection loss", now.droppedUnconfirmed(),
-                last == null ? 0 : last.droppedUnconfirmed());
-        append(line, "slow consumers detected", now.slowConsumersFound(), last == null ? 0 : last.slowConsumersFound());
-        append(line, "slow consumers disconnected", now.consumersCut(), last == null ? 0 : last.consumersCut());
-        append(line, "failed checks", now.failedChecks(), last == null ? 0 : last.failedChecks());
-        append(line, "access denied", now.refusedAccesses(), last == null ? 0 : last.refusedAccesses());
-        append(line, "rejected by user limits", now.refusedByUserLimit(),
-                last == null ? 0 : last.refusedByUserLimit());
-        append(line, "connections refused", refused, lastRefused);
         last = now;
+        lastGauges = gauges;
         lastRefused = refused;
-        return line.toString();
+        return "Statistics: " + gauges + "; since last report: published " + published + ", delivered " + delivered
+                + events;
     }
 
-    /** Counters of rare events appear only when they have changed. */
-    private static void append(StringBuilder line, String label, long now, long before) {
-        if (now != before) {
-            line.append(", ").append(label).append(' ').append(now - before);
-        }
+    private String gauges(BrokerCounters now) {
+        long links = now.get(Counter.SUSPENDED_LINKS);
+        return "connections " + now.connections() + ", channels " + now.channels() + ", queues " + now.queues()
+                + ", consumers " + now.consumers() + ", ready " + now.readyMessages()
+                + ", unacknowledged " + now.unsettledMessages()
+                + unlessZero("delayed", now.delayedMessages())
+                + unlessZero("blocked publishes", now.parkedMessages())
+                + unlessZero("slow consumers", now.get(Counter.SLOW_CONSUMERS))
+                + unlessZero("suspended links", links)
+                + (links == 0 ? "" : " with " + now.get(Counter.SUSPENDED_DELIVERIES) + " deliveries")
+                + ", message memory " + (now.messageBytes() >> 20) + " of " + (messageMemoryBytes >> 20) + " MiB";
+    }
+
+    private static String unlessZero(String label, long value) {
+        return value == 0 ? "" : ", " + label + " " + value;
     }
 }

@@ -2,9 +2,11 @@ package io.sluicemq.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.transport.ListenerCounters;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class StatisticsLogFormatterTest {
@@ -34,9 +36,10 @@ class StatisticsLogFormatterTest {
     }
 
     private static BrokerCounters counters(long published, long delivered, long droppedByLimit) {
-        return new BrokerCounters(
-                1, 2, 3, 0, 0, 4, 5, 6, 0, 7L << 20, 0, published, delivered, droppedByLimit, 0, 0, 0, 0, 0, 0, 0, 0, 0,
-                0, 0, 0, 0, 0, 0, 0, 0, 0);
+        return new BrokerCounters(Map.of(Counter.CONNECTIONS, 1L, Counter.CHANNELS, 2L, Counter.QUEUES, 3L,
+                Counter.CONSUMERS, 4L, Counter.READY_MESSAGES, 5L, Counter.UNSETTLED_MESSAGES, 6L,
+                Counter.MESSAGE_BYTES, 7L << 20, Counter.PUBLISHED, published, Counter.DELIVERED, delivered,
+                Counter.DROPPED_BY_LIMIT, droppedByLimit), Map.of());
     }
 
     private static List<ListenerCounters> refused(long count) {

@@ -7,12 +7,12 @@ import java.util.Optional;
 /**
  * Broker-wide statistics.
  *
- * @param counters gauges and totals since startup, by name
+ * @param counters all counters, or those that can be attributed to the virtual hosts of a tenant
  * @param rates the sum over all queues
  * @param memoryBytes the memory used by messages
  */
 public record BrokerOverview(
-        Map<String, Long> counters, MessageRates rates, long memoryBytes, long memoryLimitBytes,
+        Map<Counter, Long> counters, MessageRates rates, long memoryBytes, long memoryLimitBytes,
         Optional<ResourceAlarmView> resourceAlarm, List<LoopView> loops) {
 
     /** One event loop's load. {@code lagNanos} is the time the loop took to respond to this query. */

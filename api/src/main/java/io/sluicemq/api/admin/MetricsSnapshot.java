@@ -1,5 +1,6 @@
 package io.sluicemq.api.admin;
 
+import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.HistogramData;
 import java.util.List;
 import java.util.Map;
@@ -8,23 +9,23 @@ import java.util.Optional;
 /**
  * A snapshot of the broker's metrics. The values are not read atomically.
  *
- * @param counters gauges and totals since startup, by name
+ * @param removals the messages removed from queues, without the reasons that have not occurred
  * @param transactionBytes the message memory of uncommitted transactions
  * @param topologyBytes the estimated memory of queue, exchange and binding definitions
  * @param connectionBytes the estimated memory of connections, channels, links and consumers
  * @param resourceAlarmNanos the total duration of resource alarms
  * @param slowConsumers slow-consumer detections, by action taken
- * @param confirmsCompleted publishes confirmed or rejected
  * @param confirmNanos sampled confirm latencies
- * @param producerBlocks the number of times a producer became blocked
  * @param blockedNanos the durations of blocks that have ended
  * @param creditProducers the number of producers that use credit
  * @param addresses the accounts that have a limit or a blocked producer
  */
 public record MetricsSnapshot(
-        Map<String, Long> counters,
+        Map<Counter, Long> counters,
+        Map<RemovalReason, Long> removals,
         long memoryLimitBytes,
         long transactionBytes,
+        long duplicateIdBytes,
         long topologyBytes,
         long topologyLimitBytes,
         long connectionBytes,
@@ -34,12 +35,7 @@ public record MetricsSnapshot(
         List<BrokerOverview.LoopView> loops,
         Map<String, ProtocolMetrics> protocols,
         Map<String, Long> slowConsumers,
-        long confirmsOutstanding,
-        long confirmsCompleted,
-        long confirmsRejected,
         HistogramData confirmNanos,
-        long producersBlocked,
-        long producerBlocks,
         HistogramData blockedNanos,
         long creditProducers,
         List<QueueView> queues,

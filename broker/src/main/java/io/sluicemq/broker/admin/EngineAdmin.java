@@ -29,7 +29,6 @@ import io.sluicemq.api.admin.VirtualHostView;
 import io.sluicemq.api.admin.XaBranchView;
 import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
@@ -47,7 +46,6 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.history.TrafficHistory;
 import io.sluicemq.broker.memory.LargestHolders;
 import io.sluicemq.broker.metrics.BrokerCounters;
-import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.session.SessionRegistry;
@@ -58,7 +56,6 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -112,18 +109,16 @@ public final class EngineAdmin implements BrokerAdmin {
                     () -> List.of(LoopOverview.of(context, sessions[context.loop.index()], requestedNanos))));
         }
         return BatchedLoopQuery.concat(parts).thenCombine(contexts[0].alarms.query(), (all, alarm) -> {
-            LoopCounters sum = new LoopCounters();
+            BrokerCounters counters = BrokerCounters.ZERO;
             MessageRates rates = MessageRates.NONE;
             List<LoopView> loops = new ArrayList<>();
             for (LoopOverview part : all) {
-                sum.add(part.counters());
+                counters = counters.plus(part.counters());
                 rates = rates.plus(part.rates());
                 loops.add(part.view());
             }
-            BrokerCounters counters = sum.toCounters();
             return new BrokerOverview(
-                    CounterNames.of(counters), rates, counters.messageBytes(),
-                    contexts[0].memory.budget().budgetBytes(),
+                    counters.values(), rates, counters.messageBytes(), contexts[0].memory.budget().budgetBytes(),
                     alarm.map(AdminViewMapper::alarm), loops);
         });
     }
@@ -144,40 +139,11 @@ public final class EngineAdmin implements BrokerAdmin {
         return CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new));
     }
 
-    static Map<String, Long> countersByName(LoopCounters counters) {
-        Map<String, Long> named = CounterNames.of(counters.toCounters());
-        for (RemovalReason reason : RemovalReason.values()) {
-            named.put("removed." + reason.label(), counters.removals.get(reason));
-        }
-        named.put("trafficHistoryBytes", counters.trafficHistoryBytes);
-        named.put("blockingHistoryBytes", counters.blockingHistoryBytes);
-        named.put("evictedEpisodes", counters.evictedEpisodes);
-        named.put("redelivered", counters.redelivered);
-        named.put("duplicates", counters.duplicates);
-        named.put("quarantined", counters.quarantined);
-        named.put("xaBranches", counters.xaBranches);
-        named.put("xaPrepared", counters.xaPrepared);
-        named.put("xaBytes", counters.xaBytes);
-        named.put("xaTimeouts", counters.xaTimeouts);
-        named.put("xaHeuristics", counters.xaHeuristics);
-        named.put("pagedOut", counters.pagedOut);
-        named.put("pagedOutBytes", counters.pagedOutBytes);
-        named.put("readBack", counters.pagedIn);
-        named.put("readBackBytes", counters.pagedInBytes);
-        named.put("unsentBytes", counters.unsentBytes);
-        named.put("waitingReads", counters.waitingReads);
-        named.put("stalledConnectionsClosed", counters.stalledConnectionsClosed);
-        named.put("unackedLimitsReached", counters.unackedLimitsReached);
-        return named;
-    }
-
-    private record LoopOverview(LoopCounters counters, MessageRates rates, LoopView view) {
+    private record LoopOverview(BrokerCounters counters, MessageRates rates, LoopView view) {
 
         static LoopOverview of(LoopContext context, SessionRegistry sessions, long requestedNanos) {
-            LoopCounters copy = new LoopCounters();
-            copy.add(context.counters);
             return new LoopOverview(
-                    copy, context.metrics.rates(),
+                    context.metrics.snapshot(), context.metrics.rates(),
                     new LoopView(
                             context.loop.index(), context.queues.size(), sessions.all().size(),
                             Math.max(0, context.loop.nanoTime() - requestedNanos)));
@@ -526,21 +492,6 @@ public final class EngineAdmin implements BrokerAdmin {
                     description + " '" + subject + "' in vhost '" + virtualHost + "'");
         });
         return action;
-    }
-
-    private static final class CounterNames {
-
-        static Map<String, Long> of(BrokerCounters counters) {
-            Map<String, Long> named = new LinkedHashMap<>();
-            for (var component : BrokerCounters.class.getRecordComponents()) {
-                try {
-                    named.put(component.getName(), (Long) component.getAccessor().invoke(counters));
-                } catch (ReflectiveOperationException e) {
-                    throw new IllegalStateException("cannot read counter " + component.getName(), e);
-                }
-            }
-            return named;
-        }
     }
 
     @Override

@@ -13,7 +13,7 @@ import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.memory.ResourceAlarm;
-import io.sluicemq.broker.metrics.LoopCounters;
+import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import io.sluicemq.broker.session.SessionRegistry;
@@ -79,18 +79,10 @@ final class MetricsCollector {
     private record ReservedCredit(CapacityAccount account, long[] amounts) {}
 
     private record LoopSample(
-            LoopCounters counters, LoopView view, Map<String, ProtocolMetrics> protocols, Map<String, Long> slow,
-            long alarmNanos,
-            long outstanding, long confirmed, long rejected, HistogramData confirmNanos, long blockedNow,
-            long blockedTotal,
-            HistogramData blockedNanos, long creditReservations) {
+            BrokerCounters counters, LoopView view, Map<String, ProtocolMetrics> protocols, Map<String, Long> slow,
+            long alarmNanos, HistogramData confirmNanos, HistogramData blockedNanos, long creditReservations) {
 
         static LoopSample of(LoopContext context, SessionRegistry sessions, long requestedNanos) {
-            LoopCounters copy = new LoopCounters();
-            copy.add(context.counters);
-            copy.trafficHistoryBytes = context.metrics.history.bytes();
-            copy.blockingHistoryBytes = context.metrics.episodes.bytes();
-            copy.evictedEpisodes = context.metrics.episodes.evicted();
             Map<String, ProtocolMetrics> protocols = new TreeMap<>();
             context.metrics.protocols.forEach((name, counts) -> protocols.put(
                     name, new ProtocolMetrics(counts.connections, counts.channels, counts.consumers)));
@@ -101,16 +93,12 @@ final class MetricsCollector {
                         context.metrics.slowConsumers.found(action));
             }
             return new LoopSample(
-                    copy,
+                    context.metrics.snapshot(),
                     new LoopView(
                             context.loop.index(), context.queues.size(), sessions.all().size(),
                             Math.max(0, context.loop.nanoTime() - requestedNanos)),
-                    protocols, slow, context.alarms.totalNanos(), context.metrics.confirmMetrics.outstanding(),
-                    context.metrics.confirmMetrics.completed(),
-                    context.metrics.confirmMetrics.rejected(), context.metrics.confirmMetrics.latencyNanos(),
-                    context.metrics.blockedProducers.current(),
-                    context.metrics.blockedProducers.total(), context.metrics.blockedProducers.durationNanos(),
-                    sessions.credits().size());
+                    protocols, slow, context.alarms.totalNanos(), context.metrics.confirmMetrics.latencyNanos(),
+                    context.metrics.blockedNanos.snapshot(), sessions.credits().size());
         }
     }
 
@@ -185,33 +173,26 @@ final class MetricsCollector {
     private MetricsSnapshot sum(
             List<LoopSample> loops, Optional<ResourceAlarm> alarm, List<QueueView> queues,
             List<AddressMetrics> addresses) {
-        LoopCounters counters = new LoopCounters();
+        BrokerCounters counters = BrokerCounters.ZERO;
         Map<String, ProtocolMetrics> protocols = new TreeMap<>();
         Map<String, Long> slow = new LinkedHashMap<>();
         HistogramData confirmNanos = null;
         HistogramData blockedNanos = null;
         for (LoopSample each : loops) {
-            counters.add(each.counters());
+            counters = counters.plus(each.counters());
             each.protocols().forEach((name, counts) -> protocols.merge(name, counts, ProtocolMetrics::plus));
             each.slow().forEach((action, count) -> slow.merge(action, count, Long::sum));
             confirmNanos = confirmNanos == null ? each.confirmNanos() : confirmNanos.plus(each.confirmNanos());
             blockedNanos = blockedNanos == null ? each.blockedNanos() : blockedNanos.plus(each.blockedNanos());
         }
-        Map<String, Long> named = EngineAdmin.countersByName(counters);
-        named.put("duplicateIdBytes", contexts[0].duplicateIds.sizeBytes());
         return new MetricsSnapshot(
-                named, contexts[0].memory.budget().budgetBytes(),
-                contexts[0].memory.budget().transactionBytes().sum(),
+                counters.values(), counters.removals(), contexts[0].memory.budget().budgetBytes(),
+                contexts[0].memory.budget().transactionBytes().sum(), contexts[0].duplicateIds.sizeBytes(),
                 topologyMemory.used(), topologyMemory.limit(),
                 sessions[0].connectionMemory().used(), sessions[0].connectionMemory().limit(),
                 alarm.map(AdminViewMapper::alarm),
                 loops.getFirst().alarmNanos(), // all loops see the same alarm
-                loops.stream().map(LoopSample::view).toList(), protocols, slow,
-                loops.stream().mapToLong(LoopSample::outstanding).sum(),
-                loops.stream().mapToLong(LoopSample::confirmed).sum(),
-                loops.stream().mapToLong(LoopSample::rejected).sum(), confirmNanos,
-                loops.stream().mapToLong(LoopSample::blockedNow).sum(),
-                loops.stream().mapToLong(LoopSample::blockedTotal).sum(), blockedNanos,
+                loops.stream().map(LoopSample::view).toList(), protocols, slow, confirmNanos, blockedNanos,
                 loops.stream().mapToLong(LoopSample::creditReservations).sum(), queues, addresses);
     }
 }

@@ -1,13 +1,14 @@
 package io.sluicemq.broker.admission;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.base.Histogram;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.memory.LoopMemoryTracker;
-import io.sluicemq.broker.metrics.BlockedProducerMetrics;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.ArrayDeque;
@@ -34,7 +35,7 @@ public final class AdmissionController {
     final Loop loop;
     final LoopCounters counters;
     final LoopMemoryTracker memory;
-    private final BlockedProducerMetrics blockedProducers;
+    private final Histogram blockedNanos;
     private final String name;
     /** Keyed by the identity of the ordering scope: a producer, a transaction or a dead-letter source queue. */
     private final Map<Object, ProducerWaitQueue> waitQueues = new LinkedHashMap<>(0);
@@ -46,12 +47,12 @@ public final class AdmissionController {
 
     /** @param internal whether the requests are the broker's own, which gates serve before producers */
     public AdmissionController(
-            Loop loop, LoopCounters counters, LoopMemoryTracker memory, BlockedProducerMetrics blockedProducers,
+            Loop loop, LoopCounters counters, LoopMemoryTracker memory, Histogram blockedNanos,
             String name, boolean internal) {
         this.loop = loop;
         this.counters = counters;
         this.memory = memory;
-        this.blockedProducers = blockedProducers;
+        this.blockedNanos = blockedNanos;
         this.name = name;
         this.internal = internal;
     }
@@ -97,7 +98,8 @@ public final class AdmissionController {
                 queue = new ProducerWaitQueue(sinceNanos);
                 waitQueues.put(key, queue);
                 if (!internal) {
-                    blockedProducers.onBlocked();
+                    counters.increment(Counter.PRODUCERS_BLOCKED);
+                    counters.increment(Counter.PRODUCER_BLOCKS);
                 }
             }
             BlockedRequest blocked = new BlockedRequest(this, queue, key, request);
@@ -168,7 +170,8 @@ public final class AdmissionController {
 
     private void recordUnblocked(ProducerWaitQueue waitQueue) {
         if (!internal) {
-            blockedProducers.onUnblocked(loop.nanoTime() - waitQueue.sinceNanos());
+            counters.decrement(Counter.PRODUCERS_BLOCKED);
+            blockedNanos.record(loop.nanoTime() - waitQueue.sinceNanos());
         }
     }
 
@@ -196,7 +199,7 @@ public final class AdmissionController {
             switch (request.alwaysBlocks() ? AddressFullPolicy.BLOCK : AdmissionRequest.policy(full)) {
                 case DROP -> request.dropFor(full);
                 case FAIL -> {
-                    counters.refusedByPolicy++;
+                    counters.increment(Counter.REFUSED_BY_POLICY);
                     full.recordRejected();
                     request.onRejected(full.fullError());
                     return null;
@@ -208,7 +211,7 @@ public final class AdmissionController {
                         }
                         return full;
                     }
-                    counters.refusedByPolicy++;
+                    counters.increment(Counter.REFUSED_BY_POLICY);
                     full.recordRejected();
                     request.onRejected(full.tooLargeError(request.bytesIn(full), request.messagesIn(full)));
                     return null;

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.admission;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -95,8 +96,8 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         account = full;
         long bytes = request.memoryBytes();
         admission.memory.charge(bytes);
-        admission.counters.parkedMessages += request.publishes();
-        admission.counters.parkedBytes += bytes;
+        admission.counters.add(Counter.PARKED_MESSAGES, request.publishes());
+        admission.counters.add(Counter.PARKED_BYTES, bytes);
         request.onBlocked(full);
         if (request.producer() != null) {
             request.producer().onParked(full.blockedReason(), Math.toIntExact(bytes));
@@ -109,8 +110,8 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         leaveGate();
         long bytes = request.memoryBytes();
         admission.memory.release(bytes);
-        admission.counters.parkedMessages -= request.publishes();
-        admission.counters.parkedBytes -= bytes;
+        admission.counters.add(Counter.PARKED_MESSAGES, -request.publishes());
+        admission.counters.add(Counter.PARKED_BYTES, -bytes);
         if (request.producer() != null) {
             request.producer().onUnparked(Math.toIntExact(bytes));
         }

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.admission;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -74,7 +75,7 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
 
     @Override
     protected final void onBlockTimeout(CapacityAccount account) {
-        counters.refusedByPolicy++;
+        counters.increment(Counter.REFUSED_BY_POLICY);
         account.recordRejected();
         onRejected(account.blockTimeoutError());
     }
@@ -86,13 +87,13 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
 
     @Override
     protected final void onDropped(int target, CapacityAccount full) {
-        counters.droppedByPolicy++;
+        counters.increment(Counter.DROPPED_BY_POLICY);
         full.recordDropped();
     }
 
     @Override
     protected final QueueProxy[] onDropped(CapacityAccount full) {
-        counters.droppedByPolicy++;
+        counters.increment(Counter.DROPPED_BY_POLICY);
         full.recordDropped();
         return RoutingResult.EMPTY.targets();
     }

@@ -2,6 +2,7 @@ package io.sluicemq.broker.bridge;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.InboundStream;
 import io.sluicemq.api.message.Message;
@@ -57,7 +58,7 @@ record ReplyReceiver(BridgeSession session) implements InboundStream {
     }
 
     private void countDrop() {
-        session.context().counters.droppedReplies++;
+        session.context().counters.increment(Counter.DROPPED_REPLIES);
     }
 
     @Override

@@ -2,6 +2,7 @@ package io.sluicemq.broker.deadletter;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
@@ -67,7 +68,7 @@ public final class DeadLetterPublisher {
         this.host = host;
         this.context = context;
         this.admission = new AdmissionController(
-                context.loop, context.counters, context.memory, context.metrics.blockedProducers,
+                context.loop, context.counters, context.memory, context.metrics.blockedNanos,
                 "virtual host '" + host.name() + "'", true);
     }
 
@@ -177,11 +178,7 @@ public final class DeadLetterPublisher {
     }
 
     private void countDropped(DeadLetterEvent.Reason reason) {
-        switch (reason) {
-            case MAX_LENGTH -> context.counters.droppedByLimit++;
-            case EXPIRED -> context.counters.droppedByExpiry++;
-            case REJECTED, DELIVERY_LIMIT, POISONED -> context.counters.droppedByRejection++;
-        }
+        context.counters.addDropped(reason);
     }
 
     private final class DeadLetterRequest extends MessageAdmissionRequest {
@@ -286,7 +283,7 @@ public final class DeadLetterPublisher {
                 router.reroute(abandon());
                 return;
             }
-            context.counters.deadLettered += DeferralQueue.isName(source.queue().name()) ? 0 : 1;
+            context.counters.add(Counter.DEAD_LETTERED, DeferralQueue.isName(source.queue().name()) ? 0 : 1);
             reserved = takeReserved();
             if (targets.length > 1) {
                 message().share(new SharedMessageState(targets));

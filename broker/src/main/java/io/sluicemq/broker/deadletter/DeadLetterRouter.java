@@ -1,5 +1,6 @@
 package io.sluicemq.broker.deadletter;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
@@ -199,7 +200,7 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
                     || !DeadLetterHistory.isCycle(target.name(), deadLetter.deaths())) {
                 targets.add(routes.get(i));
             } else if (!atLeastOnce) {
-                context.counters.droppedInCycles++;
+                context.counters.increment(Counter.DROPPED_IN_CYCLES);
             }
         }
         routes.clear();

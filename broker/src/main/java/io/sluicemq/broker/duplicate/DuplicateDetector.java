@@ -2,6 +2,7 @@ package io.sluicemq.broker.duplicate;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
@@ -71,7 +72,7 @@ public final class DuplicateDetector {
         if (original == null) {
             return new FirstPublish(id, message, route, completion);
         }
-        context.counters.duplicates++;
+        context.counters.increment(Counter.DUPLICATES);
         for (int i = 0; i < route.size(); i++) {
             if (reserved != null && reserved[i]) {
                 route.targets()[i].queue().account().release(context.loop, message.sizeBytes(), 1);

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.duplicate;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -31,7 +32,7 @@ public final class TransactionIds {
             ids.put(id, durable);
             return true;
         }
-        context.counters.duplicates++;
+        context.counters.increment(Counter.DUPLICATES);
         release(false); // two commits must not wait for each other
         BrokerError duplicate = new BrokerError.InvalidArgument(BrokerError.Kind.QUEUE, queue, virtualHost,
                 DuplicateId.HEADER, "duplicate message detected; the transaction was rolled back");

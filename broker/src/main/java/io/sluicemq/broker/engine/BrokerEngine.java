@@ -3,6 +3,7 @@ package io.sluicemq.broker.engine;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
 import io.sluicemq.api.bridge.BridgeBroker;
 import io.sluicemq.api.bridge.BridgeOperations;
@@ -36,7 +37,6 @@ import io.sluicemq.broker.bridge.InDoubtQuery;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.memory.ResourceAlarm;
 import io.sluicemq.broker.metrics.BrokerCounters;
-import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.session.SessionRegistry;
@@ -270,8 +270,8 @@ public final class BrokerEngine implements BridgeBroker {
     @Override
     public void onSuspendedLinksChanged(int links, int deliveries) {
         contexts[0].loop.assertCurrent();
-        contexts[0].counters.suspendedLinks += links;
-        contexts[0].counters.suspendedDeliveries += deliveries;
+        contexts[0].counters.add(Counter.SUSPENDED_LINKS, links);
+        contexts[0].counters.add(Counter.SUSPENDED_DELIVERIES, deliveries);
     }
 
     @Override
@@ -359,20 +359,12 @@ public final class BrokerEngine implements BridgeBroker {
 
     /** Sums the counters of all loops. The result is not an atomic snapshot. */
     public CompletableFuture<BrokerCounters> counters() {
-        CompletableFuture<LoopCounters> sum = CompletableFuture.completedFuture(new LoopCounters());
+        CompletableFuture<BrokerCounters> sum = CompletableFuture.completedFuture(BrokerCounters.ZERO);
         for (LoopContext context : contexts) {
-            CompletableFuture<LoopCounters> part = new CompletableFuture<>();
-            context.loop.execute(() -> {
-                LoopCounters copy = new LoopCounters();
-                copy.add(context.counters);
-                part.complete(copy);
-            });
-            sum = sum.thenCombine(part, (all, one) -> {
-                all.add(one);
-                return all;
-            });
+            sum = sum.thenCombine(
+                    BatchedLoopQuery.query(context.loop, context.metrics::snapshot), BrokerCounters::plus);
         }
-        return sum.thenApply(LoopCounters::toCounters);
+        return sum;
     }
 
     /** Returns the active resource alarm, if any. May be called from any thread. */

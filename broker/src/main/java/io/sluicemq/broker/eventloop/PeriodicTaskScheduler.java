@@ -1,5 +1,6 @@
 package io.sluicemq.broker.eventloop;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -132,7 +133,7 @@ public final class PeriodicTaskScheduler {
         try {
             task.work.run();
         } catch (RuntimeException | Error e) {
-            counters.failedChecks++;
+            counters.increment(Counter.FAILED_CHECKS);
             LogEvent.CHECK_FAILED.log(LOG, failures, loop.nanoTime(),
                     "Periodic check of {} failed with an internal error and will be retried", task.subject, e);
         }

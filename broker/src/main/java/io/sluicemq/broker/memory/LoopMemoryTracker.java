@@ -1,5 +1,6 @@
 package io.sluicemq.broker.memory;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.metrics.LoopCounters;
@@ -80,7 +81,7 @@ public final class LoopMemoryTracker {
 
     /** @param largeDeltaBytes the part of the change that belongs to large messages */
     public void adjust(long deltaBytes, long largeDeltaBytes) {
-        counters.messageBytes += deltaBytes;
+        counters.add(Counter.MESSAGE_BYTES, deltaBytes);
         holders.onUsageChanged();
         unreportedBytes += deltaBytes;
         unreportedLargeBytes += largeDeltaBytes;

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.memory;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.metrics.LoopCounters;
@@ -70,7 +71,7 @@ final class UnackedEntryBudget {
                 waiters.remove(allowance);
             }
             waiterCount.add(waiting ? 1 : -1);
-            counters.unackedLimitsReached = waiters.size();
+            counters.set(Counter.UNACKED_LIMITS_REACHED, waiters.size());
         }
     }
 }

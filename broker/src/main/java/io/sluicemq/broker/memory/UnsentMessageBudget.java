@@ -1,5 +1,6 @@
 package io.sluicemq.broker.memory;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -124,7 +125,7 @@ public final class UnsentMessageBudget {
             long before = content.chargedBytes();
             if (content.holds == 0 || content.holds + delta == 0) {
                 sizeClass(content.bytes).usedBytes += delta * content.bytes;
-                counters.unsentBytes += delta * content.bytes;
+                counters.add(Counter.UNSENT_BYTES, delta * content.bytes);
             }
             content.holds += delta;
             content.retainedHolds += retained ? delta : 0;
@@ -146,7 +147,7 @@ public final class UnsentMessageBudget {
     public void admitRead(Loop here, long bytes, Runnable start) {
         home.execute(() -> {
             sizeClass(bytes).waiting.add(new PendingRead(bytes, () -> here.execute(start)));
-            counters.waitingReads++;
+            counters.increment(Counter.WAITING_READS);
             startReads();
         });
     }
@@ -186,7 +187,7 @@ public final class UnsentMessageBudget {
                 && !(size == huge && isDelayedByReservations())
                 && (size.usedBytes == 0 || size.usedBytes + size.waiting.peek().bytes <= size.maxBytes)) {
             PendingRead next = size.waiting.poll();
-            counters.waitingReads--;
+            counters.decrement(Counter.WAITING_READS);
             size.checksWithoutRead = 0;
             size.usedBytes += next.bytes;
             size.readBytes += next.bytes;

@@ -1,10 +1,12 @@
 package io.sluicemq.broker.metrics;
 
 import io.sluicemq.api.ConfirmMetrics;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.Histogram;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -21,7 +23,8 @@ public final class LoopMetrics {
     public final BlockingEpisodeBuffer episodes;
     public final TrafficHistory history;
     public final ConfirmMetrics confirmMetrics;
-    public final BlockedProducerMetrics blockedProducers = new BlockedProducerMetrics();
+    /** The durations of the producer blocks that have ended. */
+    public final Histogram blockedNanos = Histogram.ofWaitTimes();
     public final SlowConsumerReporter slowConsumers;
     public final Map<String, ProtocolCounters> protocols = new HashMap<>();
 
@@ -38,14 +41,27 @@ public final class LoopMetrics {
         this.events = new RecentEventBuffer(loop);
         this.episodes = new BlockingEpisodeBuffer(loop, BlockingEpisodeBuffer.LIMIT_BYTES / loops);
         this.history = new TrafficHistory(loop, TrafficHistory.LIMIT_BYTES / loops, () -> new int[] {
-            (int) counters.published, (int) counters.delivered, (int) counters.removals.get(RemovalReason.ACKNOWLEDGED),
-            (int) counters.readyMessages, (int) counters.unsettledMessages, (int) counters.parkedMessages});
+            (int) counters.get(Counter.PUBLISHED), (int) counters.get(Counter.DELIVERED),
+            (int) counters.removed(RemovalReason.ACKNOWLEDGED), (int) counters.get(Counter.READY_MESSAGES),
+            (int) counters.get(Counter.UNSETTLED_MESSAGES), (int) counters.get(Counter.PARKED_MESSAGES)});
         this.confirmMetrics = new ConfirmMetrics(loop);
         this.slowConsumers = new SlowConsumerReporter(loop, events);
     }
 
+    /** Returns this loop's share of the counters, including the values that its components keep themselves. */
+    public BrokerCounters snapshot() {
+        counters.set(Counter.TRAFFIC_HISTORY_BYTES, history.bytes());
+        counters.set(Counter.BLOCKING_HISTORY_BYTES, episodes.bytes());
+        counters.set(Counter.EVICTED_EPISODES, episodes.evicted());
+        counters.set(Counter.CONFIRMS_OUTSTANDING, confirmMetrics.outstanding());
+        counters.set(Counter.CONFIRMS_ACCEPTED, confirmMetrics.completed() - confirmMetrics.rejected());
+        counters.set(Counter.CONFIRMS_REJECTED, confirmMetrics.rejected());
+        return counters.snapshot();
+    }
+
     public MessageRates rates() {
-        traffic.setTotals(counters.published, counters.delivered, counters.removals.get(RemovalReason.ACKNOWLEDGED));
+        traffic.setTotals(counters.get(Counter.PUBLISHED), counters.get(Counter.DELIVERED),
+                counters.removed(RemovalReason.ACKNOWLEDGED));
         return traffic.sample(loop.nanoTime());
     }
 
@@ -62,13 +78,13 @@ public final class LoopMetrics {
 
     /** Counts and logs a request that lacked permission. */
     public void accessDenied(String details) {
-        counters.refusedAccesses++;
+        counters.increment(Counter.REFUSED_ACCESSES);
         accessAudit.logDenied(details, loop.nanoTime());
     }
 
     /** Counts and logs a request rejected by a user or virtual host limit. */
     public void limitExceeded(String details) {
-        counters.refusedByUserLimit++;
+        counters.increment(Counter.REFUSED_BY_USER_LIMIT);
         limitAudit.logDenied(details, loop.nanoTime());
     }
 }

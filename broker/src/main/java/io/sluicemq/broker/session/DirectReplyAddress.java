@@ -1,6 +1,7 @@
 package io.sluicemq.broker.session;
 
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
@@ -32,7 +33,7 @@ final class DirectReplyAddress implements ReplyAddress {
         DirectReplyAddress target =
                 new DirectReplyAddress(session, registry, PREFIX + session.loop().index() + "." + secret, consumer);
         registry.replyAddresses.put(target.name, target);
-        registry.context.counters.replyAddresses++;
+        registry.context.counters.increment(Counter.REPLY_ADDRESSES);
         return target;
     }
 
@@ -57,11 +58,11 @@ final class DirectReplyAddress implements ReplyAddress {
     static void deliver(SessionRegistry registry, Message message) {
         DirectReplyAddress target = registry.replyAddresses.get(message.routingKey());
         if (target == null || target.session.consumers().unwrittenReplyBytes() >= WINDOW_BYTES) {
-            registry.context.counters.droppedReplies++;
+            registry.context.counters.increment(Counter.DROPPED_REPLIES);
             return;
         }
         target.unwritten(message.sizeBytes());
-        registry.context.counters.delivered++;
+        registry.context.counters.increment(Counter.DELIVERED);
         target.consumer.deliver(new ReplyDelivery(message));
     }
 
@@ -84,7 +85,7 @@ final class DirectReplyAddress implements ReplyAddress {
     public void close() {
         session.loop().assertCurrent();
         if (registry.replyAddresses.remove(name) != null) {
-            registry.context.counters.replyAddresses--;
+            registry.context.counters.decrement(Counter.REPLY_ADDRESSES);
             session.consumers().removeReplyAddress(this);
             unwritten(-unwrittenBytes);
         }

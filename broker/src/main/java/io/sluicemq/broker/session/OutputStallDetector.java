@@ -1,5 +1,6 @@
 package io.sluicemq.broker.session;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
@@ -40,7 +41,7 @@ final class OutputStallDetector {
             progressNanos = now;
         } else if (!stalled && now - progressNanos >= TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS)) {
             stalled = true;
-            session.context().counters.stalledConnectionsClosed++;
+            session.context().counters.increment(Counter.STALLED_CONNECTIONS_CLOSED);
             LogEvent.OUTPUT_STALLED.log(LOG, "Closing connection {}: {}", session.description(), REASON);
             listener.onOutputStalled(REASON);
         }

@@ -2,6 +2,7 @@ package io.sluicemq.broker.session;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
@@ -271,7 +272,7 @@ final class PublishHandler {
 
         @Override
         protected void onCancelled() {
-            context.counters.droppedUnconfirmed++;
+            context.counters.increment(Counter.DROPPED_UNCONFIRMED);
             if (completion != null) {
                 // Use a separate task to avoid calling the protocol re-entrantly.
                 context.loop.execute(() -> completion.fail(

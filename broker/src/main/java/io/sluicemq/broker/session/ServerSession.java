@@ -5,6 +5,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ConnectionView;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.message.Message;
@@ -192,14 +193,14 @@ public final class ServerSession
             return refusal;
         }
         openChannels++;
-        context.counters.channels++;
+        context.counters.increment(Counter.CHANNELS);
         protocol.channels++;
         return null;
     }
 
     @Override
     public void onChannelsChanged(int delta) {
-        context.counters.channels += delta;
+        context.counters.add(Counter.CHANNELS, delta);
         protocol.channels += delta;
         openChannels += delta;
         budget.adjust(delta * SessionBudget.CHANNEL_BYTES);
@@ -354,7 +355,7 @@ public final class ServerSession
 
     private void recordConnection(int delta, BrokerEvent.Kind kind, String event) {
         if (!admin) {
-            context.counters.connections += delta;
+            context.counters.add(Counter.CONNECTIONS, delta);
             protocol.connections += delta;
             context.metrics.events.add(kind, host.name(), spec.name(), description() + event);
         }

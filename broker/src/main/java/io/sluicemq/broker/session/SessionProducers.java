@@ -3,6 +3,7 @@ package io.sluicemq.broker.session;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.message.Message;
@@ -58,7 +59,7 @@ public final class SessionProducers implements BridgeSession.Producers, CreditRe
         this.authorizer = authorizer;
         this.routeCache = new RouteCache(registry.routingScratch, budget::chargeWork);
         this.admission = new AdmissionController(
-                context.loop, context.counters, context.memory, context.metrics.blockedProducers,
+                context.loop, context.counters, context.memory, context.metrics.blockedNanos,
                 spec.name(), false);
         this.publisher = new PublishHandler(context, admission, host.name());
         this.alarm = new SessionAlarmState(context, spec);
@@ -164,7 +165,7 @@ public final class SessionProducers implements BridgeSession.Producers, CreditRe
             spendUnreserved(producer);
             return reached;
         }
-        context.counters.published++;
+        context.counters.increment(Counter.PUBLISHED);
         RoutingResult route = lastRoute;
         if (completion != null) {
             completion.trackWith(context.metrics.confirmMetrics);
@@ -270,7 +271,7 @@ public final class SessionProducers implements BridgeSession.Producers, CreditRe
     @Override
     public void sendDirectReply(Message message) {
         int index = DirectReplyAddress.loopOf(message.routingKey(), registry.peers.length);
-        context.counters.published++;
+        context.counters.increment(Counter.PUBLISHED);
         SessionRegistry target = registry.peers[index];
         if (target == registry) {
             DirectReplyAddress.deliver(registry, message);
@@ -332,7 +333,7 @@ public final class SessionProducers implements BridgeSession.Producers, CreditRe
             Completion completion,
             Producer producer,
             boolean onCredit) {
-        context.counters.published++;
+        context.counters.increment(Counter.PUBLISHED);
         producer.onRouted(route.size());
         alarm.onPublish(route, message.durable());
         if (onCredit) {

@@ -3,6 +3,7 @@ package io.sluicemq.broker.transaction;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
@@ -163,7 +164,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
 
     @Override
     protected void onBlockTimeout(CapacityAccount account) {
-        here.counters.refusedByPolicy++;
+        here.counters.increment(Counter.REFUSED_BY_POLICY);
         account.recordRejected();
         onRejected(account.blockTimeoutError());
     }
@@ -187,7 +188,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     @Override
     protected void onCancelled() {
         buffer.discard();
-        here.counters.droppedUnconfirmed += all.size();
+        here.counters.add(Counter.DROPPED_UNCONFIRMED, all.size());
         // The failure returns the deliveries to the caller; use a separate task to avoid re-entrancy.
         here.loop.execute(() -> callback.onFailure(
                 new BrokerError.Unavailable("connection closed while the commit was blocked")));
@@ -198,7 +199,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     protected void onDropped(int target, CapacityAccount full) {
         QueueProxy queue = targets()[target];
         for (PendingPublish publish : batches.remove(queue)) {
-            here.counters.droppedByPolicy++;
+            here.counters.increment(Counter.DROPPED_BY_POLICY);
             full.recordDropped();
             publish.removeTarget(queue, here.journal());
         }
@@ -210,7 +211,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     protected QueueProxy[] onDropped(CapacityAccount exchange) {
         for (PendingPublish publish : all) {
             if (publish.exchange == exchange) {
-                here.counters.droppedByPolicy++;
+                here.counters.increment(Counter.DROPPED_BY_POLICY);
                 exchange.recordDropped();
                 publish.discard(here.journal());
             }

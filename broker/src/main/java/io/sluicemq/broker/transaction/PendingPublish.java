@@ -1,5 +1,6 @@
 package io.sluicemq.broker.transaction;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
@@ -144,7 +145,7 @@ final class PendingPublish implements CommittedMessage {
 
     /** Call before the queues receive the message. */
     void onCommitted(LoopContext here) {
-        here.counters.published += route.size();
+        here.counters.add(Counter.PUBLISHED, route.size());
         if (message != null) {
             message.published(here.loop.currentTimeMillis());
             if (route.size() > 1) {

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.transaction;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -59,7 +60,7 @@ final class TransactionBuffer {
 
     void add(PendingPublish publish) {
         if (failure != null) {
-            here.counters.refusedByPolicy++;
+            here.counters.increment(Counter.REFUSED_BY_POLICY);
             return;
         }
         publishes.add(publish);
@@ -143,8 +144,8 @@ final class TransactionBuffer {
             nextToPage++;
             pageableBytes -= publish.residentBytes();
             if (fits) {
-                here.counters.pagedOut++;
-                here.counters.pagedOutBytes += bytes;
+                here.counters.increment(Counter.PAGED_OUT);
+                here.counters.add(Counter.PAGED_OUT_BYTES, bytes);
                 long remaining = PAGED_BYTES + (long) TARGET_BYTES * publish.route.size()
                         + (publish.duplicateId == null ? 0 : DUPLICATE_ID_BYTES);
                 adjustMemory(remaining - publish.residentBytes(), -MemoryBudget.largePart(bytes));
@@ -191,7 +192,7 @@ final class TransactionBuffer {
 
     private void fail(String resource, String setting, long limit) {
         failure = new BrokerError.LimitReached(resource, setting, session.host().name(), limit);
-        here.counters.refusedByPolicy += publishes.size();
+        here.counters.add(Counter.REFUSED_BY_POLICY, publishes.size());
         here.metrics.limitExceeded("transaction of " + session + " over the limit of " + limit + " " + resource);
         if (abortCommit == null) {
             discard();

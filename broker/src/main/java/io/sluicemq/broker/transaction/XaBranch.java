@@ -1,6 +1,7 @@
 package io.sluicemq.broker.transaction;
 
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.XaBranchView;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
@@ -171,7 +172,7 @@ final class XaBranch {
         }
         failure = new XaResult(code, "branch " + xid + " was rolled back because " + reason);
         if (code == Code.XA_RBTIMEOUT) {
-            home.counters.xaTimeouts++;
+            home.counters.increment(Counter.XA_TIMEOUTS);
             home.metrics.limitExceeded("XA branch " + xid + " of user '" + user + "' over its timeout");
         }
         cancelTimer();
@@ -260,7 +261,7 @@ final class XaBranch {
     /** Applies the outcome that a transaction manager or an operator chose. A rollback must follow {@link #abort}. */
     void complete(State outcome, Consumer<XaResult> reply) {
         if (state == State.PREPARED) {
-            home.counters.xaHeuristics += outcome.isHeuristic() ? 1 : 0;
+            home.counters.add(Counter.XA_HEURISTICS, outcome.isHeuristic() ? 1 : 0);
             decide(outcome, () -> reply.accept(XaResult.OK));
         } else if (failure != null) {
             remove();
@@ -356,7 +357,7 @@ final class XaBranch {
             return false;
         }
         chargedBytes += bytes;
-        home.counters.xaBytes += bytes;
+        home.counters.add(Counter.XA_BYTES, bytes);
         return true;
     }
 
@@ -370,7 +371,7 @@ final class XaBranch {
     }
 
     private void setState(State next) {
-        home.counters.xaPrepared += (next == State.PREPARED ? 1 : 0) - (state == State.PREPARED ? 1 : 0);
+        home.counters.add(Counter.XA_PREPARED, (next == State.PREPARED ? 1 : 0) - (state == State.PREPARED ? 1 : 0));
         state = next;
     }
 

@@ -2,6 +2,7 @@ package io.sluicemq.broker.transaction;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.XaBranchView;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
@@ -83,12 +84,12 @@ public final class XaBranchRegistry {
 
     private void add(XaBranch branch) {
         branches.put(branch.xid, branch);
-        home.counters.xaBranches++;
+        home.counters.increment(Counter.XA_BRANCHES);
     }
 
     void remove(XaBranch branch) {
         if (branches.remove(branch.xid, branch)) {
-            home.counters.xaBranches--;
+            home.counters.decrement(Counter.XA_BRANCHES);
         }
     }
 

@@ -3,6 +3,7 @@ package io.sluicemq.broker.vhost;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -99,7 +100,7 @@ public final class TopologyWriter {
             if (!charge(session, bytes, spec.name(), response)) {
                 return;
             }
-            home.counters.exchanges++;
+            home.counters.increment(Counter.EXCHANGES);
             host.updateExchangeAccount(spec.name());
             host.topologyListeners().forEach(listener -> listener.onExchangeChanged(spec.name(), true));
             outcome = new RoutingTableUpdateResult.Applied<>(
@@ -146,7 +147,7 @@ public final class TopologyWriter {
         TopologyRecord record = isDurable(published.get(), binding) ? bound(effective) : null;
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
             if (charge(session, TopologyBudget.bytesOf(binding, published.get()), spec.destination(), response)) {
-                home.counters.bindings++;
+                home.counters.increment(Counter.BINDINGS);
                 publish(applied, record);
                 host.onBound(binding);
                 removeReplacedBy(binding);
@@ -240,8 +241,8 @@ public final class TopologyWriter {
     /** Journals the change and publishes the new table; returns whether the change is durable. */
     private boolean publish(RoutingTableUpdateResult.Applied<QueueProxy> applied, TopologyRecord added) {
         boolean durable = added != null;
-        home.counters.exchanges -= applied.deletedExchanges().size();
-        home.counters.bindings -= applied.removedBindings().size();
+        home.counters.add(Counter.EXCHANGES, -applied.deletedExchanges().size());
+        home.counters.add(Counter.BINDINGS, -applied.removedBindings().size());
         RoutingTable<QueueProxy> before = published.get();
         applied.removedBindings().forEach(binding -> budget.release(TopologyBudget.bytesOf(binding, before)));
         applied.deletedExchanges().forEach(exchange -> budget.release(HeapSizeEstimator.ofExchange(exchange.spec())));
@@ -421,7 +422,7 @@ public final class TopologyWriter {
             case RoutingTableUpdateResult.Rejected<QueueProxy> refused ->
                 throw new IllegalStateException("routing table rejected " + queue + ": " + refused.reason());
         }
-        home.counters.queues++;
+        home.counters.increment(Counter.QUEUES);
         proxy.run(home.loop, proxy::open);
         host.topologyListeners().forEach(listener -> listener.onQueueAdded(proxy));
         host.slowConsumerSettings().added(proxy);
@@ -439,7 +440,7 @@ public final class TopologyWriter {
         Binding binding = BindingFactory.of(spec);
         switch (published.get().bind(binding)) {
             case RoutingTableUpdateResult.Applied<QueueProxy> applied -> {
-                home.counters.bindings++;
+                home.counters.increment(Counter.BINDINGS);
                 publish(applied, isDurable(published.get(), binding) ? bound(spec) : null);
                 host.onBound(binding);
             }
@@ -552,9 +553,9 @@ public final class TopologyWriter {
         int exchangeCount = exchanges;
         int bindingCount = bindings;
         home.loop.execute(() -> {
-            home.counters.queues += restored.size();
-            home.counters.exchanges += exchangeCount;
-            home.counters.bindings += bindingCount;
+            home.counters.add(Counter.QUEUES, restored.size());
+            home.counters.add(Counter.EXCHANGES, exchangeCount);
+            home.counters.add(Counter.BINDINGS, bindingCount);
             host.slowConsumerSettings().restored(published.get());
         });
         return restored;

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
@@ -100,7 +101,7 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
         if (queue.traffic() != null) {
             context.metrics.history.onRemoved(queue.traffic());
         }
-        context.counters.queues--;
+        context.counters.decrement(Counter.QUEUES);
         context.queues.remove(queue);
         context.memory.holders().onRemoved(queue);
         context.periodicTasks.cancel(queue);
@@ -197,51 +198,47 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
 
     @Override
     public void onDequeued(RemovalReason reason, long messages) {
-        context.counters.removals.add(reason, messages);
+        context.counters.addRemoved(reason, messages);
     }
 
     @Override
     public void onDelivered(boolean redelivered) {
-        context.counters.delivered++;
+        context.counters.increment(Counter.DELIVERED);
         if (redelivered) {
-            context.counters.redelivered++;
+            context.counters.increment(Counter.REDELIVERED);
         }
     }
 
     @Override
     public void onDropped(DeadLetterEvent.Reason reason) {
-        switch (reason) {
-            case MAX_LENGTH -> context.counters.droppedByLimit++;
-            case EXPIRED -> context.counters.droppedByExpiry++;
-            case REJECTED, DELIVERY_LIMIT, POISONED -> context.counters.droppedByRejection++;
-        }
+        context.counters.addDropped(reason);
     }
 
     @Override
     public void onDroppedByPolicy() {
-        context.counters.droppedByPolicy++;
+        context.counters.increment(Counter.DROPPED_BY_POLICY);
     }
 
     @Override
     public void onPagedOut(long bytes) {
-        context.counters.pagedOut++;
-        context.counters.pagedOutBytes += bytes;
+        context.counters.increment(Counter.PAGED_OUT);
+        context.counters.add(Counter.PAGED_OUT_BYTES, bytes);
     }
 
     @Override
     public void addCounts(int consumers, int ready, int unsettled) {
-        context.counters.consumers += consumers;
-        context.counters.readyMessages += ready;
-        context.counters.unsettledMessages += unsettled;
+        context.counters.add(Counter.CONSUMERS, consumers);
+        context.counters.add(Counter.READY_MESSAGES, ready);
+        context.counters.add(Counter.UNSETTLED_MESSAGES, unsettled);
     }
 
     @Override
     public void onSlow(SlowConsumerEvent consumer, SlowConsumerEvent.Action action) {
-        context.counters.slowConsumers++;
-        context.counters.slowConsumersFound++;
+        context.counters.increment(Counter.SLOW_CONSUMERS);
+        context.counters.increment(Counter.SLOW_CONSUMERS_FOUND);
         context.metrics.slowConsumers.count(action);
         if (action == SlowConsumerEvent.Action.DISCONNECT || action == SlowConsumerEvent.Action.DISCONNECT_AND_KEEP) {
-            context.counters.consumersDisconnected++;
+            context.counters.increment(Counter.CONSUMERS_DISCONNECTED);
         }
         context.metrics.slowConsumers.slow(consumer, action);
     }
@@ -263,7 +260,7 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
 
     @Override
     public void onSlowEnded(SlowConsumerEvent consumer, SlowConsumerEvent.EndReason end) {
-        context.counters.slowConsumers--;
+        context.counters.decrement(Counter.SLOW_CONSUMERS);
         context.metrics.slowConsumers.ended(consumer, end);
     }
 
@@ -275,7 +272,7 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
 
     @Override
     public void addScheduled(int delta) {
-        context.counters.delayedMessages += delta;
+        context.counters.add(Counter.DELAYED_MESSAGES, delta);
     }
 
     @Override
@@ -435,7 +432,7 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
             if (!(failure instanceof CorruptJournalException corrupt)) {
                 return false;
             }
-            context.counters.quarantined++;
+            context.counters.increment(Counter.QUARANTINED);
             LogEvent.MESSAGE_QUARANTINED.log(LOG, "Quarantined a corrupt message of {}: {} at offset {}", queue,
                     corrupt.file(), corrupt.offset());
             return true;
@@ -451,8 +448,8 @@ public final class VirtualHostQueueServices implements QueueBrokerServices {
                     if (decodeError != null) {
                         return;
                     }
-                    context.counters.pagedIn++;
-                    context.counters.pagedInBytes += payload.remaining();
+                    context.counters.increment(Counter.PAGED_IN);
+                    context.counters.add(Counter.PAGED_IN_BYTES, payload.remaining());
                     try {
                         batch.onMessage(MessageRecord.decode(payload, host.formats()));
                         decoded++;

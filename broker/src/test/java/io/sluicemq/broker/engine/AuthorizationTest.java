@@ -3,6 +3,7 @@ package io.sluicemq.broker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
@@ -107,7 +108,7 @@ class AuthorizationTest {
         declareExchange("x", Map.of()).result();
         client.<Void>asks(reply -> client.client.topology().deleteExchange("x", false, reply)).result();
         client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result();
-        assertThat(broker.counters().refusedAccesses()).isEqualTo(5);
+        assertThat(broker.counters().get(Counter.REFUSED_ACCESSES)).isEqualTo(5);
     }
 
     @Test

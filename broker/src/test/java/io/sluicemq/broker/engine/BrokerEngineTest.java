@@ -4,6 +4,7 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
@@ -143,7 +144,7 @@ class BrokerEngineTest {
         assertThat(producer.depth("q")).isEqualTo(2);
         broker.loops.advance(TimeUnit.MILLISECONDS.toNanos(1000));
         assertThat(producer.depth("q")).isEqualTo(1);
-        assertThat(broker.counters().droppedByExpiry()).isEqualTo(2);
+        assertThat(broker.counters().get(Counter.DROPPED_BY_EXPIRY)).isEqualTo(2);
     }
 
     @Test
@@ -231,7 +232,7 @@ class BrokerEngineTest {
         publish("self", 1, 1);
         broker.loops.advance(TimeUnit.SECONDS.toNanos(1));
         assertThat(producer.depth("self")).isZero();
-        assertThat(broker.counters().droppedInCycles()).isEqualTo(1);
+        assertThat(broker.counters().get(Counter.DROPPED_IN_CYCLES)).isEqualTo(1);
     }
 
     @Test
@@ -367,6 +368,6 @@ class BrokerEngineTest {
         taker.does(address[0]::close);
         producer.publishes(message("", address[0].name(), "late"));
         assertThat(replies.deliveries).hasSize(1);
-        assertThat(broker.counters().replyAddresses()).isZero();
+        assertThat(broker.counters().get(Counter.REPLY_ADDRESSES)).isZero();
     }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
@@ -405,14 +406,14 @@ class CreditReservationTest {
         assertThat(link.granted).isEqualTo(1);
         assertThat(link.line.messages()).isEqualTo(1);
         assertThat(account("q").usedMessages()).isEqualTo(1);
-        assertThat(broker.counters().refusedByPolicy()).isZero();
+        assertThat(broker.counters().get(Counter.REFUSED_BY_POLICY)).isZero();
         // Further requests do not grant more such credit.
         link.asks(9, SIZE);
         passes(TimeUnit.SECONDS.toNanos(2));
         assertThat(link.granted).isEqualTo(1);
         RecordingCallback<Void> refused = link.sends(sized("q"));
         assertThat(refused.error()).isInstanceOf(BrokerError.AddressFull.class);
-        assertThat(broker.counters().refusedByPolicy()).isEqualTo(1);
+        assertThat(broker.counters().get(Counter.REFUSED_BY_POLICY)).isEqualTo(1);
         passes(TimeUnit.MILLISECONDS.toNanos(500));
         assertThat(link.granted).isEqualTo(2);
         takeOut("q", 1);

@@ -2,6 +2,7 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
@@ -82,7 +83,7 @@ class DeliveryConstraintTest {
     }
 
     private void assertSkippedMessagesUnchanged() {
-        assertThat(broker.counters().delivered()).isEqualTo(ALLOWED.size());
+        assertThat(broker.counters().get(Counter.DELIVERED)).isEqualTo(ALLOWED.size());
         assertThat(client.depth("q")).isEqualTo(MESSAGES - ALLOWED.size());
         Delivery first = client.gets("q");
         assertThat(TestBroker.text(first)).isEqualTo("m0");

@@ -10,6 +10,7 @@ import io.sluicemq.api.admin.AdminPublishRequest;
 import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerAdmin.GetMode;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.MessageMoveResult;
 import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.api.admin.MoveTarget;
@@ -250,7 +251,7 @@ class EngineAdminTest {
 
         assertThat(browsed("from")).containsExactly("a");
         assertThat(browsed("held")).containsExactly("first");
-        assertThat(broker.counters().droppedUnconfirmed()).as("messages of disconnected clients").isZero();
+        assertThat(broker.counters().get(Counter.DROPPED_UNCONFIRMED)).as("messages of disconnected clients").isZero();
         assertThat(broker.counters().parkedMessages()).isZero();
     }
 
@@ -279,7 +280,7 @@ class EngineAdminTest {
 
         assertThat(browsed("from")).containsExactly("a");
         assertThat(look("from").unsettledMessages()).isZero();
-        assertThat(broker.counters().droppedUnconfirmed()).isZero();
+        assertThat(broker.counters().get(Counter.DROPPED_UNCONFIRMED)).isZero();
         assertThat(broker.counters().connections()).isEqualTo(1);
     }
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
@@ -614,7 +615,7 @@ class FlowScheduleIT {
         private void checkAllZero() {
             BrokerCounters counters = broker.counters();
             assertThat(counters.parkedMessages()).as("parked messages").isZero();
-            assertThat(counters.parkedBytes()).as("parked bytes").isZero();
+            assertThat(counters.get(Counter.PARKED_BYTES)).as("parked bytes").isZero();
             assertThat(counters.readyMessages()).as("ready").isZero();
             assertThat(counters.unsettledMessages()).as("unsettled").isZero();
             assertThat(counters.messageBytes()).as("message bytes").isZero();

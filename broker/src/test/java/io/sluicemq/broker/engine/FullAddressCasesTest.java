@@ -4,6 +4,7 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
@@ -126,7 +127,7 @@ class FullAddressCasesTest {
             assertThat(account.hasWaiters()).as("waiter flag of %s", account).isFalse();
         }
         assertThat(broker.counters().parkedMessages()).isZero();
-        assertThat(broker.counters().parkedBytes()).isZero();
+        assertThat(broker.counters().get(Counter.PARKED_BYTES)).isZero();
         assertThat(broker.counters().messageBytes()).isZero();
     }
 
@@ -240,7 +241,7 @@ class FullAddressCasesTest {
         RecordingCallback<Void> waiting = full("q", Map.of());
         RecordingCallback<Void> other = publish(first, "q", "other");
         second.closes();
-        assertThat(broker.counters().droppedUnconfirmed()).isOne();
+        assertThat(broker.counters().get(Counter.DROPPED_UNCONFIRMED)).isOne();
         accept(first.gets("q"));
         assertThat(waiting.error()).isInstanceOf(BrokerError.Unavailable.class);
         assertThat(other.done).isTrue();

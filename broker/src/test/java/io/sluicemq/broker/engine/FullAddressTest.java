@@ -4,6 +4,7 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
@@ -62,7 +63,7 @@ class FullAddressTest {
         assertThat(done(full)).isEqualTo(15);
         assertThat(consumer.texts().getLast()).isEqualTo("full14");
         assertThat(broker.counters().parkedMessages()).isZero();
-        assertThat(broker.counters().parkedBytes()).isZero();
+        assertThat(broker.counters().get(Counter.PARKED_BYTES)).isZero();
     }
 
     @Test
@@ -76,7 +77,7 @@ class FullAddressTest {
         limit("q", AddressFullPolicy.RING, null, 3L);
         publish(second, "q", 1);
         assertThat(first.consumes("q", 0).texts()).containsExactly("q1", "q2", "q0");
-        assertThat(broker.counters().droppedByPolicy()).isEqualTo(2);
+        assertThat(broker.counters().get(Counter.DROPPED_BY_POLICY)).isEqualTo(2);
     }
 
     @Test
@@ -92,7 +93,7 @@ class FullAddressTest {
                 List.of(new Rule("q", null, 3L, AddressFullPolicy.RING, null, null, null, null)));
         JournaledTestBroker after = before.stopAndReopen(before.setup.withAddressSettings(ring));
         assertThat(after.connect(0).depth("q")).isEqualTo(3);
-        assertThat(after.counters().droppedByPolicy()).isEqualTo(3);
+        assertThat(after.counters().get(Counter.DROPPED_BY_POLICY)).isEqualTo(3);
         assertThat(after.retainedRecords()).isEqualTo(3);
         JournaledTestBroker without = after.stopAndReopen(before.setup);
         assertThat(without.connect(1).consumes("q", 0).texts()).containsExactly("q0", "q4", "q5");
@@ -155,7 +156,7 @@ class FullAddressTest {
     @Test
     void shouldDropOverflowAtStartUp() {
         JournaledTestBroker after = withTooMuchAfterACrash(Map.of("x-max-length", 3));
-        assertThat(after.counters().droppedByLimit()).isEqualTo(3);
+        assertThat(after.counters().get(Counter.DROPPED_BY_LIMIT)).isEqualTo(3);
         assertThat(after.connect(0).consumes("q", 0).texts()).containsExactly("q3", "q4", "q5");
         JournaledTestBroker once = withTooMuchAfterACrash(Map.of("x-max-length-bytes", 6));
         assertThat(once.connect(0).depth("q")).isEqualTo(3);

@@ -3,6 +3,7 @@ package io.sluicemq.broker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
@@ -171,7 +172,7 @@ class LargeTransactionTest {
         assertNoRecords();
         assertThat(commit().error()).isEqualTo(
                 new BrokerError.LimitReached("bytes in a transaction", "limits.max-transaction-size", "/", 100_000));
-        assertThat(broker.counters().refusedByPolicy()).isEqualTo(COUNT);
+        assertThat(broker.counters().get(Counter.REFUSED_BY_POLICY)).isEqualTo(COUNT);
     }
 
     @Test

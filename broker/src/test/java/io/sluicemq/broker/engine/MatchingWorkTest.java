@@ -3,6 +3,7 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
@@ -95,7 +96,7 @@ class MatchingWorkTest {
 
         assertThat(filter.looks).isZero();
         assertThat(client.depth("q")).isEqualTo(1);
-        assertThat(broker.counters().refusedByUserLimit()).isEqualTo(1);
+        assertThat(broker.counters().get(Counter.REFUSED_BY_USER_LIMIT)).isEqualTo(1);
     }
 
     @ParameterizedTest
@@ -141,7 +142,7 @@ class MatchingWorkTest {
         client.publishesConfirmed(message("amq.fanout", "", "m0")).result();
 
         assertThat(List.of("plain", "q", "dead")).map(client::depth).containsExactly(1L, 0L, 1L);
-        assertThat(broker.counters().refusedByUserLimit()).isOne();
+        assertThat(broker.counters().get(Counter.REFUSED_BY_USER_LIMIT)).isOne();
     }
 
     @ParameterizedTest
@@ -220,7 +221,7 @@ class MatchingWorkTest {
 
         client.publishesConfirmed(message("", "q", "m0")).result();
 
-        assertThat(broker.counters().refusedByUserLimit()).isOne();
+        assertThat(broker.counters().get(Counter.REFUSED_BY_USER_LIMIT)).isOne();
         TestConsumer consumer = consume(consumerFilters ? new Every(1, 0) : null, 1);
         client.does(() -> consumer.port.limit(1));
         assertThat(consumer.texts()).containsExactly("m0");

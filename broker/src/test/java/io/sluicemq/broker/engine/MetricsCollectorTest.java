@@ -3,6 +3,7 @@ package io.sluicemq.broker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.MetricsSnapshot;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -72,7 +73,7 @@ class MetricsCollectorTest {
             first.publishes(TestBroker.message("", "q", "x"));
         }
 
-        assertThat(measures().producersBlocked()).isZero();
+        assertThat(measures().counters().get(Counter.PRODUCERS_BLOCKED)).isZero();
         AddressMetrics before = measures().addresses().getFirst();
         assertThat(before.creditBytes()).isEqualTo(4L * SIZE);
         assertThat(before.creditMessages()).isEqualTo(4);
@@ -85,9 +86,9 @@ class MetricsCollectorTest {
         var waiting = first.publishesConfirmed(TestBroker.message("", "q", "x"));
         broker.loops.advance(TimeUnit.SECONDS.toNanos(7));
         MetricsSnapshot held = measures();
-        assertThat(held.producersBlocked()).isEqualTo(1);
-        assertThat(held.producerBlocks()).isEqualTo(1);
-        assertThat(held.confirmsOutstanding()).isEqualTo(1);
+        assertThat(held.counters().get(Counter.PRODUCERS_BLOCKED)).isEqualTo(1);
+        assertThat(held.counters().get(Counter.PRODUCER_BLOCKS)).isEqualTo(1);
+        assertThat(held.counters().get(Counter.CONFIRMS_OUTSTANDING)).isEqualTo(1);
         assertThat(held.addresses().getFirst().blockedProducers()).isEqualTo(1);
         assertThat(held.addresses().getFirst().blockedMillis()).isEqualTo(7_000);
         assertThat(held.creditProducers()).isEqualTo(1);
@@ -96,11 +97,11 @@ class MetricsCollectorTest {
         broker.settle();
         MetricsSnapshot after = measures();
         assertThat(waiting).isNotNull();
-        assertThat(after.producersBlocked()).isZero();
+        assertThat(after.counters().get(Counter.PRODUCERS_BLOCKED)).isZero();
         assertThat(after.blockedNanos().count()).isEqualTo(1);
         assertThat(after.blockedNanos().sum()).isEqualTo(TimeUnit.SECONDS.toNanos(7));
-        assertThat(after.confirmsOutstanding()).isZero();
-        assertThat(after.confirmsRejected()).isEqualTo(1);
+        assertThat(after.counters().get(Counter.CONFIRMS_OUTSTANDING)).isZero();
+        assertThat(after.counters().get(Counter.CONFIRMS_REJECTED)).isEqualTo(1);
     }
 
     @Test

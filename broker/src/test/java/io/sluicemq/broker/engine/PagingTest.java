@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
@@ -195,7 +196,7 @@ class PagingTest {
         broker.advanceMillis(300);
         assertThat(producer.depth("q")).isEqualTo(100);
         assertThat(producer.depth("dead")).isEqualTo(deadLetters ? 2900 : 0);
-        assertThat(broker.counters().droppedByExpiry()).isEqualTo(deadLetters ? 0 : 2900);
+        assertThat(broker.counters().get(Counter.DROPPED_BY_EXPIRY)).isEqualTo(deadLetters ? 0 : 2900);
         assertThat(drains(taker, "q", 0).texts()).isEqualTo(texts(1500, 1600));
         if (deadLetters) {
             List<String> letters = drains(taker, "dead", 0).texts();
@@ -234,7 +235,7 @@ class PagingTest {
         }
         assertThat(producer.depth("q")).isEqualTo(2000);
         assertThat(broker.retainedRecords()).isEqualTo(deadLetters ? 5000 : 2000);
-        assertThat(broker.counters().droppedByLimit()).isEqualTo(deadLetters ? 0 : 3000);
+        assertThat(broker.counters().get(Counter.DROPPED_BY_LIMIT)).isEqualTo(deadLetters ? 0 : 3000);
         assertThat(drains(taker, "q", 0).texts()).isEqualTo(texts(3000, 5000));
         if (deadLetters) {
             assertThat(drains(taker, "dead", 0).texts()).isEqualTo(texts(0, 3000));

@@ -3,6 +3,7 @@ package io.sluicemq.broker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.topology.TopologyOperations.BindingStatus;
@@ -39,7 +40,7 @@ class QueueDeclarationTest {
         assertThat(declare(QUEUE, "amq.topic", "b").result()).isEqualTo(new QueueStatus("q", 0, 0));
         assertThat(bound("a.#")).isEqualTo(BindingStatus.YES);
         assertThat(bound("b")).isEqualTo(BindingStatus.YES);
-        assertThat(broker.counters().bindings()).isEqualTo(2);
+        assertThat(broker.counters().get(Counter.BINDINGS)).isEqualTo(2);
     }
 
     @Test
@@ -99,7 +100,7 @@ class QueueDeclarationTest {
         broker = broker.stopAndReopen();
         anns = broker.connect(1, user("ann", 2));
         assertThat(declare(anns, "d").error).as("recovered from a checkpoint").isEqualTo(refusal);
-        assertThat(broker.counters().refusedByUserLimit()).isEqualTo(1);
+        assertThat(broker.counters().get(Counter.REFUSED_BY_USER_LIMIT)).isEqualTo(1);
         assertThat(broker.counters().queues()).isEqualTo(3);
         declare(broker.connect(1, user("ann", 3)), "d").result();
         declare(broker.connect(1, user("bob", 1)), "bobs").result();

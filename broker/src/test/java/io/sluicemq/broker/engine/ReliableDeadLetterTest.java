@@ -4,6 +4,7 @@ import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.session.BrokerSession;
@@ -146,7 +147,7 @@ class ReliableDeadLetterTest {
         publish(300);
         delete("q");
 
-        assertThat(broker.counters().droppedByExpiry()).isEqualTo(300);
+        assertThat(broker.counters().get(Counter.DROPPED_BY_EXPIRY)).isEqualTo(300);
         assertThat(broker.retainedRecords()).isZero();
         assertThat(broker.messageBytes()).isZero();
     }
@@ -172,7 +173,7 @@ class ReliableDeadLetterTest {
             client.settles(client.gets("q"), Outcome.REQUEUED).result();
         }
 
-        assertThat(broker.counters().deadLettered()).isEqualTo(4);
+        assertThat(broker.counters().get(Counter.DEAD_LETTERED)).isEqualTo(4);
         assertDrains("q", 0, 1);
     }
 
@@ -195,7 +196,7 @@ class ReliableDeadLetterTest {
         bind("dead", REJECT_AT_TWO);
 
         assertDrains("dead", 0, 500);
-        assertThat(broker.engine.context(0).counters.pagedIn + broker.engine.context(1).counters.pagedIn)
+        assertThat(broker.engine.context(0).counters.get(Counter.PAGED_IN) + broker.engine.context(1).counters.get(Counter.PAGED_IN))
                 .isBetween(500L, 1500L);
     }
 
@@ -207,7 +208,7 @@ class ReliableDeadLetterTest {
         broker.advanceMillis(101);
         client.settles(delivery, Outcome.ACCEPTED).result();
 
-        assertThat(broker.counters().refusedByUserLimit()).isOne();
+        assertThat(broker.counters().get(Counter.REFUSED_BY_USER_LIMIT)).isOne();
         assertThat(broker.messageBytes()).isZero();
     }
 

@@ -3,6 +3,7 @@ package io.sluicemq.broker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
@@ -96,7 +97,7 @@ class ScheduledDeliveryTest {
         assertThat(broker.queue("q").delayed()).isEqualTo(4);
         broker.advanceMillis(50);
         assertThat(client.depth("q")).isEqualTo(2);
-        assertThat(broker.counters().droppedByPolicy()).isEqualTo(2);
+        assertThat(broker.counters().get(Counter.DROPPED_BY_POLICY)).isEqualTo(2);
         assertThat(takesAll("q")).containsExactly("m2", "m3");
         assertNothingIsLeft();
     }
@@ -190,7 +191,7 @@ class ScheduledDeliveryTest {
         broker.advanceMillis(100);
         assertThat(client.depth("q")).isZero();
         assertThat(takesAll("dead")).containsExactly("never", "shortly");
-        assertThat(broker.counters().droppedByExpiry()).isEqualTo(1);
+        assertThat(broker.counters().get(Counter.DROPPED_BY_EXPIRY)).isEqualTo(1);
         assertNothingIsLeft();
     }
 

@@ -8,6 +8,7 @@ import static io.sluicemq.broker.engine.SlowConsumerTestBroker.count;
 import static io.sluicemq.broker.engine.SlowConsumerTestBroker.rule;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.message.Message;
@@ -131,12 +132,12 @@ class SlowConsumerAttributionTest {
             at.publish("q", 20);
             at.period();
         }
-        assertThat(at.broker.counters().slowConsumersFound()).isZero();
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isZero();
 
         consumer.onDelivery = (each, delivery) -> {};
         at.publish("q", 2_000);
         at.periods(2);
-        assertThat(at.broker.counters().slowConsumers()).isEqualTo(1);
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isEqualTo(1);
     }
 
     @Test
@@ -149,9 +150,9 @@ class SlowConsumerAttributionTest {
             consumer.sentBytes += 100_000;
             at.period();
         }
-        assertThat(at.broker.counters().slowConsumersFound()).isZero();
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isZero();
         at.periods(2);
-        assertThat(at.broker.counters().slowConsumers()).as("consumption has stalled").isEqualTo(1);
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).as("consumption has stalled").isEqualTo(1);
     }
 
     @Test
@@ -162,7 +163,7 @@ class SlowConsumerAttributionTest {
         at.publish("q", 20);
         at.periods(3);
         assertThat(link.deliveries).hasSize(5);
-        assertThat(at.broker.counters().slowConsumers()).isZero();
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isZero();
     }
 
     @Test
@@ -221,7 +222,7 @@ class SlowConsumerAttributionTest {
         at.periods(2);
         assertThat(slow).allSatisfy(each -> assertThat(each.tooSlow).isNotNull());
         assertThat(fast).allSatisfy(each -> assertThat(each.tooSlow).isNull());
-        assertThat(at.broker.counters().consumersCut()).isEqualTo(10);
+        assertThat(at.broker.counters().get(Counter.CONSUMERS_DISCONNECTED)).isEqualTo(10);
         assertThat(at.broker.counters().queues()).isEqualTo(990);
     }
 }

@@ -8,6 +8,7 @@ import static io.sluicemq.broker.engine.SlowConsumerTestBroker.rule;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
@@ -34,7 +35,7 @@ class SlowConsumerFlowTest {
         TestConsumer consumer = at.consumerWith(count(SlowConsumerPolicy.FLOW, 10), 5);
         at.publish("q", 20);
         at.periods(2);
-        assertThat(at.broker.counters().slowConsumers()).isEqualTo(1);
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isEqualTo(1);
         RecordingCallback<Void> held = at.publishesOne("q");
         assertThat(held.done).isFalse();
         assertThat(consumer.tooSlow).isNull();
@@ -43,7 +44,7 @@ class SlowConsumerFlowTest {
         at.client.does(() -> acceptAll(consumer));
         assertThat(held.done).as("the publish resumes when capacity is freed").isTrue();
         at.period();
-        assertThat(at.broker.counters().slowConsumers()).isZero();
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isZero();
         at.publish("q", 100);
         assertThat(at.broker.counters().parkedMessages()).isZero();
     }
@@ -72,7 +73,7 @@ class SlowConsumerFlowTest {
                 new BindingSpec("amq.topic", "s", false, "stocks.*", Map.of()), reply)).result();
         at.period();
         assertThat(held.done).isTrue();
-        assertThat(at.broker.counters().slowConsumers()).isZero();
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isZero();
     }
 
     @Test
@@ -91,7 +92,7 @@ class SlowConsumerFlowTest {
         TestConsumer consumer = at.consumerWith(rule(SlowConsumerPolicy.FLOW, 2_000, NONE, NONE, NONE), 5);
         at.publish("q", 20);
         at.periods(2);
-        assertThat(at.broker.counters().slowConsumers()).isEqualTo(1);
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isEqualTo(1);
         RecordingCallback<Void> held = at.publisher.publishesConfirmed(
                 TestBroker.message("", "q", "x".repeat(3_000)));
         assertThat(held.error).isNull();

@@ -8,6 +8,7 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.turbo.TurboFilter;
 import ch.qos.logback.core.spi.FilterReply;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.broker.capacity.AddressState;
@@ -38,18 +39,18 @@ class SlowConsumerSettingsResolverTest {
         TestConsumer consumer = at.consumerWith(count(SlowConsumerPolicy.NOTIFY, 10), 5);
         at.publish("q", 20);
         at.periods(6);
-        assertThat(at.broker.counters().slowConsumersFound()).isEqualTo(1);
-        assertThat(at.broker.counters().slowConsumers()).isEqualTo(1);
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(1);
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isEqualTo(1);
         AddressState.ConsumerLag measure = at.measure("q");
         assertThat(measure.messages()).isEqualTo(20);
         assertThat(measure.slowMillis()).isGreaterThan(20_000);
 
         at.client.closes();
-        assertThat(at.broker.counters().slowConsumers()).isZero();
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isZero();
         TestClient next = at.broker.connect(0);
         TestConsumer fresh = at.closingConsumer(next, "q", 5);
         at.period();
-        assertThat(at.broker.counters().slowConsumersFound()).as("the new one is not reported").isEqualTo(1);
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).as("the new one is not reported").isEqualTo(1);
         assertThat(fresh.tooSlow).isNull();
         assertThat(consumer.tooSlow).isNull();
     }
@@ -171,12 +172,12 @@ class SlowConsumerSettingsResolverTest {
         } finally {
             logging.getTurboFilterList().remove(failing);
         }
-        assertThat(at.broker.counters().failedChecks()).isEqualTo(1);
-        assertThat(at.broker.counters().slowConsumers()).isEqualTo(3);
+        assertThat(at.broker.counters().get(Counter.FAILED_CHECKS)).isEqualTo(1);
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isEqualTo(3);
 
         consumers.forEach(SlowConsumerTestBroker::acceptsAtOnce);
         at.client.does(() -> consumers.forEach(SlowConsumerTestBroker::acceptAll));
         at.period();
-        assertThat(at.broker.counters().slowConsumers()).as("all were re-evaluated").isZero();
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).as("all were re-evaluated").isZero();
     }
 }

@@ -9,6 +9,7 @@ import static io.sluicemq.broker.engine.SlowConsumerTestBroker.count;
 import static io.sluicemq.broker.engine.SlowConsumerTestBroker.rule;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
@@ -35,9 +36,9 @@ class SlowConsumerThresholdTest {
         assertThat(at.exists("q")).as("the queue is not a subscription").isTrue();
         assertThat(at.client.depth("q")).isEqualTo(11);
         BrokerCounters counters = at.broker.counters();
-        assertThat(counters.consumersCut()).isEqualTo(1);
-        assertThat(counters.slowConsumersFound()).isEqualTo(1);
-        assertThat(counters.slowConsumers()).isZero();
+        assertThat(counters.get(Counter.CONSUMERS_DISCONNECTED)).isEqualTo(1);
+        assertThat(counters.get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(1);
+        assertThat(counters.get(Counter.SLOW_CONSUMERS)).isZero();
     }
 
     @Test
@@ -139,14 +140,14 @@ class SlowConsumerThresholdTest {
                 TimeUnit.MILLISECONDS.toNanos(200), () -> accept(each, delivery));
         at.publish("q", 500);
         at.period();
-        assertThat(at.broker.counters().slowConsumers()).isZero();
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isZero();
         at.period();
-        assertThat(at.broker.counters().slowConsumers()).isEqualTo(1);
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isEqualTo(1);
         assertThat(consumer.tooSlow).isNull();
         at.periods(30);
         BrokerCounters counters = at.broker.counters();
-        assertThat(counters.slowConsumers()).as("no backlog remains").isZero();
-        assertThat(counters.slowConsumersFound()).as("one episode").isEqualTo(1);
+        assertThat(counters.get(Counter.SLOW_CONSUMERS)).as("no backlog remains").isZero();
+        assertThat(counters.get(Counter.SLOW_CONSUMERS_FOUND)).as("one episode").isEqualTo(1);
     }
 
     @Test
@@ -156,7 +157,7 @@ class SlowConsumerThresholdTest {
                 TimeUnit.MILLISECONDS.toNanos(100), () -> accept(each, delivery));
         at.publish("q", 500);
         at.periods(9);
-        assertThat(at.broker.counters().slowConsumersFound()).isZero();
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isZero();
     }
 
     @Test

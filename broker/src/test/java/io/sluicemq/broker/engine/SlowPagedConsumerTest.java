@@ -2,6 +2,7 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
@@ -65,7 +66,7 @@ class SlowPagedConsumerTest {
             });
             advance(PERIOD / 5);
         }
-        assertThat(broker.counters().slowConsumers()).isEqualTo(1);
+        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS)).isEqualTo(1);
     }
 
     @Test
@@ -90,7 +91,7 @@ class SlowPagedConsumerTest {
             advance(PERIOD);
         }
         assertThat(broker.counters().queues()).as("after more than a minute and two checks").isZero();
-        assertThat(broker.counters().slowConsumersFound()).isEqualTo(1);
+        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(1);
     }
 
     /** The cached head of one priority survives a read for another. */

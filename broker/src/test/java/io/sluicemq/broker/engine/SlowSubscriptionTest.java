@@ -9,6 +9,7 @@ import static io.sluicemq.broker.engine.SlowConsumerTestBroker.rule;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
@@ -77,12 +78,12 @@ class SlowSubscriptionTest {
         at.publish("amq.topic", "stocks.ibm", 11);
         at.periods(2);
         assertThat(at.exists("s")).isTrue();
-        assertThat(at.broker.counters().slowConsumersFound()).isEqualTo(1);
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(1);
 
         at.topicRule("stocks.#", deletingDurable(count(SlowConsumerPolicy.DELETE, 10)));
         at.periods(2);
         assertThat(at.exists("s")).isFalse();
-        assertThat(at.broker.counters().slowConsumers()).isZero();
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isZero();
     }
 
     @Test
@@ -90,7 +91,7 @@ class SlowSubscriptionTest {
         at.queueWith(count(SlowConsumerPolicy.DELETE, 1));
         at.publish("q", 100);
         at.periods(3);
-        assertThat(at.broker.counters().slowConsumersFound()).isZero();
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isZero();
         assertThat(at.client.depth("q")).isEqualTo(100);
     }
 
@@ -118,7 +119,7 @@ class SlowSubscriptionTest {
         assertThat(at.client.depth(queue)).isEqualTo(10);
         TestConsumer consumer = at.client.consumes(queue, 100);
         assertThat(consumer.texts()).startsWith("m15").endsWith("m24");
-        assertThat(at.broker.counters().droppedByPolicy()).isEqualTo(15);
+        assertThat(at.broker.counters().get(Counter.DROPPED_BY_POLICY)).isEqualTo(15);
     }
 
     @Test
@@ -151,8 +152,8 @@ class SlowSubscriptionTest {
             at.periods(5);
             assertThat(log.messages(Level.WARN)).singleElement().asString()
                     .contains("consumer disconnected, subscription kept because delete-persistent is not set");
-            assertThat(at.broker.counters().slowConsumersFound()).isEqualTo(1);
-            assertThat(at.broker.counters().slowConsumers()).as("no consumer has attached").isEqualTo(1);
+            assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(1);
+            assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).as("no consumer has attached").isEqualTo(1);
             assertThat(log.messages(Level.INFO)).hasSize(1);
 
             acceptsAtOnce(at.closingConsumer(at.client, "s", 5));
@@ -160,7 +161,7 @@ class SlowSubscriptionTest {
                     .contains("Slow consumer cleared: offline subscription")
                     .endsWith("a consumer attached");
         }
-        assertThat(at.broker.counters().slowConsumers()).isZero();
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isZero();
     }
 
     @Test
@@ -172,10 +173,10 @@ class SlowSubscriptionTest {
         at.publish("amq.topic", "t", 20);
         at.periods(2);
         at.client.<Void>asks(consumer.port::cancel).result();
-        assertThat(at.broker.counters().slowConsumers()).isZero();
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isZero();
         at.periods(2);
-        assertThat(at.broker.counters().slowConsumersFound()).isEqualTo(2);
-        assertThat(at.broker.counters().slowConsumers()).isEqualTo(1);
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(2);
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isEqualTo(1);
     }
 
     @Test
@@ -187,8 +188,8 @@ class SlowSubscriptionTest {
         at.publish("amq.topic", "t", 20);
         at.periods(2);
         assertThat(consumer.tooSlow).as("detected by the rate threshold").isNotNull();
-        assertThat(at.broker.counters().slowConsumers()).isZero();
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isZero();
         at.periods(3);
-        assertThat(at.broker.counters().slowConsumersFound()).isEqualTo(1);
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(1);
     }
 }

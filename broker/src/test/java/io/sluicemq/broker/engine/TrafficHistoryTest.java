@@ -4,6 +4,7 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.TrafficSample;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -54,7 +55,7 @@ class TrafficHistoryTest {
     }
 
     private long bytes() {
-        return settled(admin.metrics()).counters().get("trafficHistoryBytes");
+        return settled(admin.metrics()).counters().get(Counter.TRAFFIC_HISTORY_BYTES);
     }
 
     @Test

@@ -3,6 +3,7 @@ package io.sluicemq.broker.engine;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
@@ -562,7 +563,7 @@ class TransientPagingIT {
         assertThat(producer.depth("q")).isEqualTo(100);
         assertThat(producer.depth("dead")).isEqualTo(deadLetters ? 1900 : 0);
         assertThat(broker.retainedRecords()).isBetween(90L, 100L);
-        assertThat(broker.counters().droppedByExpiry()).isEqualTo(deadLetters ? 0 : 1900);
+        assertThat(broker.counters().get(Counter.DROPPED_BY_EXPIRY)).isEqualTo(deadLetters ? 0 : 1900);
         assertThat(drains(taker, "q", 0).texts()).isEqualTo(texts(1000, 1100));
         if (deadLetters) {
             // They are still transient.

@@ -2,6 +2,7 @@ package io.sluicemq.broker.eventloop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.testkit.ManualLoop;
 import io.sluicemq.testkit.ManualLoopGroup;
@@ -48,7 +49,7 @@ class PeriodicTaskSchedulerTest {
         loops.advance(10 * SECOND);
         assertThat(failed[0]).isEqualTo(10);
         assertThat(done).isEqualTo(10);
-        assertThat(tally.failedChecks).isEqualTo(10);
+        assertThat(tally.get(Counter.FAILED_CHECKS)).isEqualTo(10);
     }
 
     @Test

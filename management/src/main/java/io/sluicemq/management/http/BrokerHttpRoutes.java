@@ -2,6 +2,7 @@ package io.sluicemq.management.http;
 
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerOverview;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.admin.VirtualHostView;
@@ -9,6 +10,7 @@ import io.sluicemq.api.users.AdminRole;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
@@ -57,27 +59,28 @@ final class BrokerHttpRoutes {
                 .put("node", server.nodeName())
                 .put("started", server.startedMillis())
                 .put("uptime", System.currentTimeMillis() - server.startedMillis());
-        Map<String, Long> counters = overview.counters();
+        Map<Counter, Long> counters = overview.counters();
         json.putObject("object_totals")
-                .put("connections", counters.get("connections"))
-                .put("channels", counters.get("channels"))
-                .put("queues", counters.get("queues"))
+                .put("connections", counters.get(Counter.CONNECTIONS))
+                .put("channels", counters.get(Counter.CHANNELS))
+                .put("queues", counters.get(Counter.QUEUES))
                 .put("exchanges", exchanges(call))
-                .put("consumers", counters.get("consumers"));
-        long ready = counters.get("readyMessages");
-        long unsettled = counters.get("unsettledMessages");
+                .put("consumers", counters.get(Counter.CONSUMERS));
+        long ready = counters.get(Counter.READY_MESSAGES);
+        long unsettled = counters.get(Counter.UNSETTLED_MESSAGES);
         json.putObject("queue_totals")
-                .put("messages", ready + unsettled + counters.get("delayedMessages"))
+                .put("messages", ready + unsettled + counters.get(Counter.DELAYED_MESSAGES))
                 .put("messages_ready", ready)
                 .put("messages_unacknowledged", unsettled)
-                .put("messages_delayed", counters.get("delayedMessages"));
+                .put("messages_delayed", counters.get(Counter.DELAYED_MESSAGES));
         json.set("message_stats", CommonJsonFields.stats(overview.rates()));
         json.putObject("memory")
                 .put("message_bytes", overview.memoryBytes())
                 .put("message_limit_bytes", overview.memoryLimitBytes());
         overview.resourceAlarm().ifPresentOrElse(
                 alarm -> json.set("shortage", ApiJson.tree(alarm)), () -> json.putNull("shortage"));
-        json.set("counters", ApiJson.tree(counters));
+        ObjectNode byKey = json.putObject("counters");
+        new TreeMap<>(counters).forEach((counter, value) -> byKey.put(counter.key(), value));
         json.set("loops", ApiJson.tree(overview.loops()));
         ArrayNode listeners = json.putArray("listeners");
         server.listeners().forEach(each -> listeners.addObject()

@@ -3,51 +3,53 @@ package io.sluicemq.management.http;
 import io.sluicemq.api.admin.BrokerOverview;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.ConsumerView;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.QueueView;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 
 /** The statistics of one or more virtual hosts, for users who must not see those of the whole broker. */
 final class VirtualHostTotals {
 
-    private static final List<String> COUNTERS = List.of(
-            "connections", "channels", "queues", "consumers", "slowConsumers", "readyMessages", "unsettledMessages",
-            "delayedMessages", "parkedMessages", "parkedBytes");
+    private static final List<Counter> COUNTERS = List.of(
+            Counter.CONNECTIONS, Counter.CHANNELS, Counter.QUEUES, Counter.CONSUMERS, Counter.SLOW_CONSUMERS,
+            Counter.READY_MESSAGES, Counter.UNSETTLED_MESSAGES, Counter.DELAYED_MESSAGES, Counter.PARKED_MESSAGES,
+            Counter.PARKED_BYTES);
 
-    private final Map<String, Long> counters = new TreeMap<>();
+    private final Map<Counter, Long> counters = new EnumMap<>(Counter.class);
     private MessageRates rates = MessageRates.NONE;
     private long memoryBytes;
 
     VirtualHostTotals() {
-        COUNTERS.forEach(name -> counters.put(name, 0L));
+        COUNTERS.forEach(counter -> counters.put(counter, 0L));
     }
 
-    private void count(String name, long amount) {
-        counters.merge(name, amount, Long::sum);
+    private void count(Counter counter, long amount) {
+        counters.merge(counter, amount, Long::sum);
     }
 
     void add(QueueView queue) {
-        count("queues", 1);
-        count("consumers", queue.consumers());
-        count("readyMessages", queue.readyMessages());
-        count("unsettledMessages", queue.unsettledMessages());
-        count("delayedMessages", queue.delayedMessages());
+        count(Counter.QUEUES, 1);
+        count(Counter.CONSUMERS, queue.consumers());
+        count(Counter.READY_MESSAGES, queue.readyMessages());
+        count(Counter.UNSETTLED_MESSAGES, queue.unsettledMessages());
+        count(Counter.DELAYED_MESSAGES, queue.delayedMessages());
         rates = rates.plus(queue.rates());
         memoryBytes += queue.residentBytes();
     }
 
     void add(ConsumerView consumer) {
-        count("slowConsumers", consumer.slowMillis() >= 0 ? 1 : 0);
+        count(Counter.SLOW_CONSUMERS, consumer.slowMillis() >= 0 ? 1 : 0);
     }
 
     void add(ConnectionView connection) {
-        count("connections", 1);
+        count(Counter.CONNECTIONS, 1);
         connection.details().channels().forEach(channel -> {
-            count("channels", 1);
-            count("parkedMessages", channel.parkedMessages());
-            count("parkedBytes", channel.parkedBytes());
+            count(Counter.CHANNELS, 1);
+            count(Counter.PARKED_MESSAGES, channel.parkedMessages());
+            count(Counter.PARKED_BYTES, channel.parkedBytes());
         });
     }
 

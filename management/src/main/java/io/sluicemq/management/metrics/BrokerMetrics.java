@@ -4,19 +4,21 @@ import static io.sluicemq.management.metrics.MetricDefinition.counter;
 import static io.sluicemq.management.metrics.MetricDefinition.gauge;
 import static io.sluicemq.management.metrics.MetricDefinition.histogram;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.message.RemovalReason;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ToDoubleFunction;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 
-/** Defines all broker metrics, in documentation order. */
+/** Lists all broker metrics, and defines those that are not a single {@link Counter}. */
 final class BrokerMetrics {
 
     /** Labels the aggregate series. Their virtual host label is empty, so they cannot clash with a real name. */
@@ -26,13 +28,19 @@ final class BrokerMetrics {
     private static final double MILLIS = 1_000;
 
     static final List<MetricDefinition> ALL = Stream.of(
-            broker(), messages(), producers(), memory(), slowConsumers(), clients(), loops(), journal(), queues(),
+            counters(), broker(), messages(), producers(), memory(), clients(), loops(), journal(), queues(),
             addresses(), StoredPolicyMetrics.ALL, BridgeMetrics.ALL, ClusterMetrics.ALL).flatMap(List::stream).toList();
 
     private BrokerMetrics() {}
 
-    private static MetricDefinition.Source count(String name) {
-        return (data, points) -> points.add(data.counter(name));
+    private static List<MetricDefinition> counters() {
+        List<MetricDefinition> metrics = new ArrayList<>();
+        for (Counter counter : Counter.values()) {
+            counter.metric().ifPresent(metric -> metrics.add(new MetricDefinition(metric.name(),
+                    metric.name().endsWith("_total") ? MetricDefinition.Type.COUNTER : MetricDefinition.Type.GAUGE,
+                    metric.help(), List.of(), single(data -> data.counter(counter)))));
+        }
+        return metrics;
     }
 
     private static MetricDefinition.Source single(ToDoubleFunction<MetricsScrapeData> value) {
@@ -46,11 +54,6 @@ final class BrokerMetrics {
                         (data, points) -> points.add(1, data.version())),
                 gauge("sluicemq_start_time_seconds", "Broker start time in seconds since the Unix epoch.",
                         single(data -> data.startedMillis() / MILLIS)),
-                gauge("sluicemq_queues", "Queues in all virtual hosts.", count("queues")),
-                gauge("sluicemq_exchanges", "Exchanges declared by clients.", count("exchanges")),
-                gauge("sluicemq_bindings", "Bindings created by clients.", count("bindings")),
-                counter("sluicemq_failed_checks_total", "Periodic checks that failed with an internal error.",
-                        count("failedChecks")),
                 counter("sluicemq_failed_tasks_total", "Event loop tasks that failed with an internal error.",
                         single(data -> data.server().failedTasks())),
                 gauge("sluicemq_scrape_duration_seconds", "Time taken to collect metrics from all event loops.",
@@ -59,75 +62,52 @@ final class BrokerMetrics {
 
     private static List<MetricDefinition> messages() {
         return List.of(
-                counter("sluicemq_messages_published_total",
-                        "Messages accepted from producers, including unroutable ones.", count("published")),
-                counter("sluicemq_messages_delivered_total",
-                        "Messages delivered to consumers, including redeliveries.", count("delivered")),
-                counter("sluicemq_messages_redelivered_total", "Messages redelivered to consumers.",
-                        count("redelivered")),
                 counter("sluicemq_messages_acknowledged_total", "Messages acknowledged by consumers.",
-                        count("removed.acknowledged")),
+                        single(data -> data.removed(RemovalReason.ACKNOWLEDGED))),
                 counter("sluicemq_messages_removed_total",
                         "Messages removed from queues, by reason, including acknowledged and dead-lettered ones.",
                         BrokerMetrics::removed).by("reason"),
-                counter("sluicemq_messages_dead_lettered_total",
-                        "Messages republished to a dead-letter exchange or address.", count("deadLettered")),
                 counter("sluicemq_messages_dropped_total",
                         "Messages dropped, by reason: `length-limit`, `expired`, `rejected` (no dead-letter"
                                 + " destination), `policy` (drop policy), `ring` (evicted by newer messages), `cycle`"
                                 + " (dead-letter loop), `reply` (slow direct reply-to consumer) or `unconfirmed`"
                                 + " (parked when the connection was lost).",
                         BrokerMetrics::dropped).by("reason"),
-                counter("sluicemq_messages_quarantined_total",
-                        "Messages removed from a queue because their journal record is corrupt.", count("quarantined")),
-                counter("sluicemq_messages_refused_total",
-                        "Publishes rejected by the `fail` policy, by `block-timeout`, or as larger than the limit.",
-                        count("refusedByPolicy")),
                 gauge("sluicemq_messages", "Messages in queues, by state: `ready`, `unsettled` or `delayed`.",
                         (data, points) -> {
-                            points.add(data.counter("readyMessages"), "ready");
-                            points.add(data.counter("unsettledMessages"), "unsettled");
-                            points.add(data.counter("delayedMessages"), "delayed");
+                            points.add(data.counter(Counter.READY_MESSAGES), "ready");
+                            points.add(data.counter(Counter.UNSETTLED_MESSAGES), "unsettled");
+                            points.add(data.counter(Counter.DELAYED_MESSAGES), "delayed");
                         }).by("state"));
     }
 
     private static void removed(MetricsScrapeData data, MetricSampleBuilder points) {
         for (RemovalReason reason : RemovalReason.values()) {
-            points.add(data.counter("removed." + reason.label()), reason.label());
+            points.add(data.removed(reason), reason.label());
         }
     }
 
     private static void dropped(MetricsScrapeData data, MetricSampleBuilder points) {
-        points.add(data.counter("droppedByLimit"), "length-limit");
-        points.add(data.counter("droppedByExpiry"), "expired");
-        points.add(data.counter("droppedByRejection"), "rejected");
-        points.add(data.counter("droppedByPolicy") - data.counter("removed.ring"), "policy");
-        points.add(data.counter("removed.ring"), "ring");
-        points.add(data.counter("droppedInCycles"), "cycle");
-        points.add(data.counter("droppedReplies"), "reply");
-        points.add(data.counter("droppedUnconfirmed"), "unconfirmed");
+        points.add(data.counter(Counter.DROPPED_BY_LIMIT), "length-limit");
+        points.add(data.counter(Counter.DROPPED_BY_EXPIRY), "expired");
+        points.add(data.counter(Counter.DROPPED_BY_REJECTION), "rejected");
+        points.add(data.counter(Counter.DROPPED_BY_POLICY) - data.removed(RemovalReason.RING), "policy");
+        points.add(data.removed(RemovalReason.RING), "ring");
+        points.add(data.counter(Counter.DROPPED_IN_CYCLES), "cycle");
+        points.add(data.counter(Counter.DROPPED_REPLIES), "reply");
+        points.add(data.counter(Counter.DROPPED_UNCONFIRMED), "unconfirmed");
     }
 
     private static List<MetricDefinition> producers() {
         return List.of(
-                gauge("sluicemq_producers_blocked", "Producers blocked waiting for address capacity or credit.",
-                        single(data -> data.broker().producersBlocked())),
-                counter("sluicemq_producer_blocks_total", "Number of times a producer became blocked.",
-                        single(data -> data.broker().producerBlocks())),
                 histogram("sluicemq_producer_blocked_seconds", "Time producers were blocked, recorded on resuming.",
                         (data, points) -> points.add(data.broker().blockedNanos(), NANOS)),
-                gauge("sluicemq_messages_parked", "Received messages waiting for address capacity.",
-                        count("parkedMessages")),
-                gauge("sluicemq_parked_bytes", "Size of parked messages.", count("parkedBytes")),
                 gauge("sluicemq_credit_producers", "Producers that use credit (AMQP 1.0 links).",
                         single(data -> data.broker().creditProducers())),
-                gauge("sluicemq_confirms_outstanding", "Publishes awaiting a confirm or outcome.",
-                        single(data -> data.broker().confirmsOutstanding())),
                 counter("sluicemq_confirms_total", "Publisher confirms, by result: `confirmed` or `refused`.",
                         (data, points) -> {
-                            points.add(
-                                    data.broker().confirmsCompleted() - data.broker().confirmsRejected(), "confirmed");
-                            points.add(data.broker().confirmsRejected(), "refused");
+                            points.add(data.counter(Counter.CONFIRMS_ACCEPTED), "confirmed");
+                            points.add(data.counter(Counter.CONFIRMS_REJECTED), "refused");
                         }).by("result"),
                 histogram("sluicemq_confirm_latency_seconds",
                         "Publisher confirm latency, sampled for at most one publish in 256.",
@@ -136,41 +116,21 @@ final class BrokerMetrics {
 
     private static List<MetricDefinition> memory() {
         return List.of(
-                gauge("sluicemq_memory_used_bytes", "Memory used by messages.", count("messageBytes")),
                 gauge("sluicemq_transaction_memory_bytes", "Message memory used by uncommitted transactions.",
                         single(data -> data.broker().transactionBytes())),
-                gauge("sluicemq_xa_branches", "XA branches in any state.", count("xaBranches")),
-                gauge("sluicemq_xa_prepared_branches", "Prepared XA branches that await an outcome.",
-                        count("xaPrepared")),
-                gauge("sluicemq_xa_memory_bytes", "Memory of XA branches.", count("xaBytes")),
-                counter("sluicemq_xa_timeouts_total", "XA branches rolled back by a timeout.", count("xaTimeouts")),
-                counter("sluicemq_xa_heuristic_completions_total",
-                        "Prepared XA branches that an operator committed or rolled back.", count("xaHeuristics")),
                 gauge("sluicemq_memory_limit_bytes", "Memory limit for messages.",
                         single(data -> data.broker().memoryLimitBytes())),
                 gauge("sluicemq_topology_used_bytes", "Estimated memory used by queues, exchanges and bindings.",
                         single(data -> data.broker().topologyBytes())),
                 gauge("sluicemq_topology_limit_bytes", "Memory limit for queues, exchanges and bindings.",
                         single(data -> data.broker().topologyLimitBytes())),
-                gauge("sluicemq_traffic_history_bytes", "Memory used by the history for charts, at most 8 MiB.",
-                        count("trafficHistoryBytes")),
-                gauge("sluicemq_blocking_history_bytes", "Estimated memory used by blocking episodes, at most 4 MiB.",
-                        count("blockingHistoryBytes")),
-                counter("sluicemq_blocking_episodes_evicted_total", "Blocking episodes discarded at that limit.",
-                        count("evictedEpisodes")),
                 gauge("sluicemq_duplicate_id_bytes", "Estimated memory used by recent duplicate IDs.",
-                        count("duplicateIdBytes")),
-                counter("sluicemq_duplicates_total", "Publishes discarded and commits rejected as duplicates.",
-                        count("duplicates")),
+                        single(data -> data.broker().duplicateIdBytes())),
                 gauge("sluicemq_connection_memory_used_bytes",
                         "Estimated memory used by connections and their consumers.",
                         single(data -> data.broker().connectionBytes())),
                 gauge("sluicemq_connection_memory_limit_bytes", "Memory limit for connections and their consumers.",
                         single(data -> data.broker().connectionLimitBytes())),
-                counter("sluicemq_limit_refusals_total",
-                        "Requests refused by a user, virtual host, topology, connection or matching limit, and"
-                                + " consumer and transaction timeouts.",
-                        count("refusedByUserLimit")),
                 gauge("sluicemq_resource_alarm", "1 while a memory or disk alarm blocks producers, else 0.",
                         single(data -> data.broker().resourceAlarm().isPresent() ? 1 : 0)),
                 gauge("sluicemq_resource_alarm_all_producers", "1 while an alarm blocks all producers, else 0.",
@@ -178,38 +138,8 @@ final class BrokerMetrics {
                                 .isPresent() ? 1 : 0)),
                 counter("sluicemq_resource_alarm_seconds_total", "Total duration of resource alarms.",
                         single(data -> data.broker().resourceAlarmNanos() / NANOS)),
-                counter("sluicemq_page_outs_total", "Messages paged out to the journal.", count("pagedOut")),
-                counter("sluicemq_page_out_bytes_total", "Bytes paged out to the journal.", count("pagedOutBytes")),
-                counter("sluicemq_page_ins_total", "Messages paged in from the journal.", count("readBack")),
-                counter("sluicemq_page_in_bytes_total", "Bytes paged in from the journal.", count("readBackBytes")),
-                gauge("sluicemq_unsent_large_message_bytes",
-                        "Size of the deliveries of 64 KiB or more that have not reached their sockets.",
-                        count("unsentBytes")),
-                gauge("sluicemq_page_ins_waiting",
-                        "Journal reads of large messages that are waiting for memory.",
-                        count("waitingReads")),
-                counter("sluicemq_stalled_connections_closed_total",
-                        "Connections closed because they did not read their large deliveries.",
-                        count("stalledConnectionsClosed")),
-                gauge("sluicemq_unacked_limits_reached",
-                        "Connections, counted per queue, at their memory limit for unacknowledged messages.",
-                        count("unackedLimitsReached")),
                 gauge("sluicemq_network_buffer_bytes", "Off-heap memory used by socket buffers.",
                         single(data -> data.server().networkBytes())));
-    }
-
-    private static List<MetricDefinition> slowConsumers() {
-        return List.of(
-                gauge("sluicemq_slow_consumers", "Consumers and offline subscriptions currently marked as slow.",
-                        count("slowConsumers")),
-                counter("sluicemq_slow_consumer_events_total",
-                        "Slow-consumer detections, by action: `none`, `disconnect`, `disconnect-and-keep`, `block`,"
-                                + " `delete`, `keep` or `keep-for-owner`.",
-                        (data, points) -> data.broker().slowConsumers()
-                                .forEach((action, times) -> points.add(times, action)))
-                        .by("action"),
-                counter("sluicemq_consumers_disconnected_total", "Slow consumers disconnected by the broker.",
-                        count("consumersCut")));
     }
 
     private static List<MetricDefinition> clients() {
@@ -226,9 +156,12 @@ final class BrokerMetrics {
                         (data, points) -> data.broker().protocols()
                                 .forEach((name, counts) -> points.add(counts.consumers(), name)))
                         .by("protocol"),
-                gauge("sluicemq_links_suspended", "AMQP 1.0 links retained for clients to resume.",
-                        count("keptLinks")),
-                gauge("sluicemq_deliveries_suspended", "Deliveries of suspended links.", count("keptDeliveries")),
+                counter("sluicemq_slow_consumer_events_total",
+                        "Slow-consumer detections, by action: `none`, `disconnect`, `disconnect-and-keep`, `block`,"
+                                + " `delete`, `keep` or `keep-for-owner`.",
+                        (data, points) -> data.broker().slowConsumers()
+                                .forEach((action, times) -> points.add(times, action)))
+                        .by("action"),
                 counter("sluicemq_logins_refused_total", "Failed logins over all protocols and HTTP.",
                         single(data -> data.server().loginsRefused())),
                 listener(gauge("sluicemq_listener_connections", "Open connections, by listener.", null),

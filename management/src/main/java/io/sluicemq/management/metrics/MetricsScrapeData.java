@@ -1,10 +1,12 @@
 package io.sluicemq.management.metrics;
 
 import io.sluicemq.api.admin.ClusterStatus;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.MetricsSnapshot;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
+import io.sluicemq.api.message.RemovalReason;
 import java.util.Optional;
 
 /**
@@ -27,11 +29,11 @@ record MetricsScrapeData(
         long nanos,
         Optional<ClusterStatus> cluster) {
 
-    long counter(String name) {
-        Long value = broker.counters().get(name);
-        if (value == null) {
-            throw new IllegalArgumentException("unknown broker counter: " + name);
-        }
-        return value;
+    long counter(Counter counter) {
+        return broker.counters().getOrDefault(counter, 0L);
+    }
+
+    long removed(RemovalReason reason) {
+        return broker.removals().getOrDefault(reason, 0L);
     }
 }

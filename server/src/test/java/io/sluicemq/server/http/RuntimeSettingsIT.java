@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
@@ -205,7 +206,7 @@ class RuntimeSettingsIT {
         assertThat(http.delete("/api/vhosts/shop").status()).isEqualTo(404);
 
         restoreBackup(yaml + "virtual-hosts: [/, shop]");
-        assertThat(List.of(broker.counters().queues(), broker.counters().exchanges(), broker.counters().bindings()))
+        assertThat(List.of(broker.counters().queues(), broker.counters().get(Counter.EXCHANGES), broker.counters().get(Counter.BINDINGS)))
                 .containsOnly(0L);
         restart("data", yaml);
         assertThat(http.get("/api/vhosts/shop").status()).isEqualTo(404);

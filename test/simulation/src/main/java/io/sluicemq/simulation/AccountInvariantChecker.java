@@ -1,5 +1,6 @@
 package io.sluicemq.simulation;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.BoundedUsage;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -225,9 +226,9 @@ final class AccountInvariantChecker {
                 "%d tickets are at gates, but only %d belong to blocked requests",
                 gates.size(), atGates);
         BrokerCounters counters = view.counters();
-        InvariantViolationError.unless(messages == counters.parkedMessages() && bytes == counters.parkedBytes(),
+        InvariantViolationError.unless(messages == counters.parkedMessages() && bytes == counters.get(Counter.PARKED_BYTES),
                 "%d messages of %d bytes are parked, but the broker counts %d of %d bytes", messages, bytes,
-                counters.parkedMessages(), counters.parkedBytes());
+                counters.parkedMessages(), counters.get(Counter.PARKED_BYTES));
     }
 
     private Map<CapacityRequest.Requester, CapacityAccount> gatesByHolder() {
@@ -459,8 +460,8 @@ final class AccountInvariantChecker {
             InvariantViolationError.unless(!account.hasWaiters(), "a producer is blocked on empty %s", account);
         }
         BrokerCounters counters = view.counters();
-        InvariantViolationError.unless(counters.parkedMessages() == 0 && counters.parkedBytes() == 0,
+        InvariantViolationError.unless(counters.parkedMessages() == 0 && counters.get(Counter.PARKED_BYTES) == 0,
                 "%d messages of %d bytes are still parked", counters.parkedMessages(),
-                counters.parkedBytes());
+                counters.get(Counter.PARKED_BYTES));
     }
 }

@@ -2,6 +2,7 @@ package io.sluicemq.simulation;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.consumer.Delivery;
@@ -241,7 +242,7 @@ final class SimulatedBroker {
         BrokerCounters after = counters();
         InvariantViolationError.unless(after.messageBytes() == 0, "%d bytes of messages without queues",
                 after.messageBytes());
-        InvariantViolationError.unless(after.queues() == 0 && after.bindings() == 0 && after.connections() == 0,
+        InvariantViolationError.unless(after.queues() == 0 && after.get(Counter.BINDINGS) == 0 && after.connections() == 0,
                 "resources remain after deletion: %s", after);
     }
 

@@ -1,5 +1,6 @@
 package io.sluicemq.simulation;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.metrics.BrokerCounters;
@@ -177,7 +178,7 @@ final class Simulation {
 
     private void end(Loss loss, boolean orderly) {
         crashes++;
-        statistics.dropped(checker.counters().droppedByPolicy());
+        statistics.dropped(checker.counters().get(Counter.DROPPED_BY_POLICY));
         nowNanos = broker.loops.nanoTime() + (random.nextInt(4) == 0 ? 50_000_000 : RESTART_NANOS);
         broker = null;
         open.clear();
@@ -470,7 +471,7 @@ final class Simulation {
             contents = broker.takeAll(reader, ledger.queues.values());
         }
         checker.checkEmpty();
-        statistics.dropped(before.droppedByPolicy());
+        statistics.dropped(before.get(Counter.DROPPED_BY_POLICY));
         broker.clear(reader, ledger.queues.values(), contents);
         checker.checkEmpty();
         ledger.check(contents, false, true);

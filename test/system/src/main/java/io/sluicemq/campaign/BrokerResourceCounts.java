@@ -1,5 +1,6 @@
 package io.sluicemq.campaign;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.metrics.BrokerCounters;
 
 /** The broker counters that must return to zero when all clients have cleaned up. */
@@ -27,8 +28,8 @@ public record BrokerResourceCounts(
 
     public static BrokerResourceCounts of(BrokerCounters counters) {
         return new BrokerResourceCounts(counters.connections(), counters.channels(), counters.queues(),
-                counters.exchanges(),
-                counters.bindings(), counters.consumers(), counters.readyMessages(), counters.unsettledMessages(),
-                counters.messageBytes(), counters.replyAddresses());
+                counters.get(Counter.EXCHANGES),
+                counters.get(Counter.BINDINGS), counters.consumers(), counters.readyMessages(), counters.unsettledMessages(),
+                counters.messageBytes(), counters.get(Counter.REPLY_ADDRESSES));
     }
 }

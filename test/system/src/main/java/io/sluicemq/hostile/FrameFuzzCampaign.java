@@ -1,5 +1,6 @@
 package io.sluicemq.hostile;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
@@ -244,7 +245,7 @@ public final class FrameFuzzCampaign {
     private boolean isIdle() {
         BrokerCounters now = broker.counters();
         ListenerCounters sockets = broker.listenerCounters().values().iterator().next();
-        return now.connections() + now.channels() + now.consumers() + now.unsettledMessages() + now.replyAddresses()
+        return now.connections() + now.channels() + now.consumers() + now.unsettledMessages() + now.get(Counter.REPLY_ADDRESSES)
                 + sockets.open() == 0
                 && (now.readyMessages() > 0 || now.messageBytes() == 0);
     }

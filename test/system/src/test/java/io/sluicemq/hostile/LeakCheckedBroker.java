@@ -7,6 +7,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;
@@ -68,9 +69,9 @@ final class LeakCheckedBroker implements AutoCloseable {
     void assertHealthy() {
         await().pollInterval(Duration.ofMillis(5)).atMost(TIMEOUT).untilAsserted(() -> {
             BrokerCounters now = broker.counters();
-            assertThat(List.of(now.connections(), now.channels(), now.queues(), now.exchanges(), now.bindings(),
+            assertThat(List.of(now.connections(), now.channels(), now.queues(), now.get(Counter.EXCHANGES), now.get(Counter.BINDINGS),
                     now.consumers(), now.readyMessages(), now.unsettledMessages(), now.messageBytes(),
-                    now.replyAddresses())).as(now.toString()).containsOnly(0L);
+                    now.get(Counter.REPLY_ADDRESSES))).as(now.toString()).containsOnly(0L);
             ListenerCounters sockets = broker.listenerCounters().get("amqp");
             assertThat(sockets.open() + sockets.unauthenticated()).as(sockets.toString()).isZero();
         });

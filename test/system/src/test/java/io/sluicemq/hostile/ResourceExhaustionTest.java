@@ -3,6 +3,7 @@ package io.sluicemq.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
@@ -84,8 +85,8 @@ class ResourceExhaustionTest {
             for (int i = 0; i < 20; i++) {
                 peer.send(RawFrames.message(1, "", "c0", new byte[10], 100));
             }
-            await().untilAsserted(() -> assertThat(broker.broker().counters().droppedInCycles()).isEqualTo(20));
-            assertThat(broker.broker().counters().deadLettered()).isEqualTo(20L * (queues - 1));
+            await().untilAsserted(() -> assertThat(broker.broker().counters().get(Counter.DROPPED_IN_CYCLES)).isEqualTo(20));
+            assertThat(broker.broker().counters().get(Counter.DEAD_LETTERED)).isEqualTo(20L * (queues - 1));
             peer.closeGracefully();
         }
     }
@@ -108,7 +109,7 @@ class ResourceExhaustionTest {
             await().untilAsserted(() -> assertThat(broker.broker().counters().readyMessages()).isEqualTo(100));
             peer.send(RawFrames.message(1, "", "q", new byte[1], 100));
             consumer.expect(1, 60, 60);
-            assertThat(broker.broker().counters().deadLettered()).isZero();
+            assertThat(broker.broker().counters().get(Counter.DEAD_LETTERED)).isZero();
             consumer.reset();
             peer.send(RawFrames.queueDelete(1, "q"));
             peer.expect(1, 50, 41);

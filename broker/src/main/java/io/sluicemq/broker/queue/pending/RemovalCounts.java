@@ -16,12 +16,6 @@ public final class RemovalCounts {
         counts[reason.ordinal()] += messages;
     }
 
-    public void add(RemovalCounts other) {
-        for (RemovalReason reason : REASONS) {
-            add(reason, other.get(reason));
-        }
-    }
-
     public long get(RemovalReason reason) {
         return counts[reason.ordinal()];
     }

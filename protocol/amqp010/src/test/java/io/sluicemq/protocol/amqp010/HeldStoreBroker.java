@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp010;
 
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.SaslExchange;
 import io.sluicemq.api.auth.SaslStep;
@@ -96,7 +97,7 @@ final class HeldStoreBroker implements Authenticator {
             settle();
             loops.advance(period);
         }
-        return counters().slowConsumers();
+        return counters().get(Counter.SLOW_CONSUMERS);
     }
 
     void holdStore() {

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp091;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
@@ -250,7 +251,7 @@ class Amqp091BrokerIT {
         assertThat(left.readyMessages()).isZero();
         assertThat(left.unsettledMessages()).isZero();
         assertThat(left.messageBytes()).isZero();
-        assertThat(left.replyAddresses()).isZero();
+        assertThat(left.get(Counter.REPLY_ADDRESSES)).isZero();
         for (int i = 0; i < 3; i++) {
             assertThat(loops.get(i).pendingTimers()).isZero();
         }

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
@@ -665,17 +666,17 @@ class ResumableLinkRegistryTest {
         peer.send(Amqp10TestPeer.credit(0, 0, max + 10));
         peer.frames();
         assertThat(lab.counters().unsettledMessages()).isEqualTo(max + 10);
-        assertThat(lab.counters().keptLinks()).isZero();
+        assertThat(lab.counters().get(Counter.SUSPENDED_LINKS)).isZero();
         peer.dropConnection();
         assertThat(lab.counters().unsettledMessages()).isEqualTo(max);
         assertThat(lab.counters().readyMessages()).isEqualTo(10);
-        assertThat(lab.counters().keptLinks()).isEqualTo(1);
-        assertThat(lab.counters().keptDeliveries()).isEqualTo(max);
+        assertThat(lab.counters().get(Counter.SUSPENDED_LINKS)).isEqualTo(1);
+        assertThat(lab.counters().get(Counter.SUSPENDED_DELIVERIES)).isEqualTo(max);
         Amqp10TestPeer again = Amqp10TestPeer.connected(lab, 0);
         again.send(receiver());
         again.expect(Attach.class);
-        assertThat(lab.counters().keptLinks()).isZero();
-        assertThat(lab.counters().keptDeliveries()).isZero();
+        assertThat(lab.counters().get(Counter.SUSPENDED_LINKS)).isZero();
+        assertThat(lab.counters().get(Counter.SUSPENDED_DELIVERIES)).isZero();
     }
 
     private final List<String> dropped = new ArrayList<>();
@@ -816,13 +817,13 @@ class ResumableLinkRegistryTest {
         for (int i = 0; i < ResumableLinkRegistry.MAX_LINKS; i++) {
             leave("link " + i, 1);
         }
-        assertThat(lab.counters().keptLinks()).isEqualTo(ResumableLinkRegistry.MAX_LINKS);
+        assertThat(lab.counters().get(Counter.SUSPENDED_LINKS)).isEqualTo(ResumableLinkRegistry.MAX_LINKS);
         assertThat(dropped).isEmpty();
         leave("one more", 1);
         leave("and another", 2);
         assertThat(dropped).containsExactly("link 0", "link 1");
-        assertThat(lab.counters().keptLinks()).isEqualTo(ResumableLinkRegistry.MAX_LINKS);
-        assertThat(lab.counters().keptDeliveries()).isEqualTo(ResumableLinkRegistry.MAX_LINKS + 1);
+        assertThat(lab.counters().get(Counter.SUSPENDED_LINKS)).isEqualTo(ResumableLinkRegistry.MAX_LINKS);
+        assertThat(lab.counters().get(Counter.SUSPENDED_DELIVERIES)).isEqualTo(ResumableLinkRegistry.MAX_LINKS + 1);
     }
 
     /** Other users' links are unaffected. */
@@ -837,13 +838,13 @@ class ResumableLinkRegistryTest {
         leave("user", max, "third", 1);
         assertThat(dropped).containsExactly("first");
         max.set(0);
-        assertThat(lab.counters().keptLinks()).as("existing messages are kept").isEqualTo(3);
+        assertThat(lab.counters().get(Counter.SUSPENDED_LINKS)).as("existing messages are kept").isEqualTo(3);
         leave("user", max, "fourth", 1);
         assertThat(dropped).containsExactly("first", "second", "third", "fourth");
-        assertThat(lab.counters().keptLinks()).isEqualTo(1);
+        assertThat(lab.counters().get(Counter.SUSPENDED_LINKS)).isEqualTo(1);
         max.set(1);
         leave("user", max, "fifth", 1);
-        assertThat(lab.counters().keptLinks()).isEqualTo(2);
+        assertThat(lab.counters().get(Counter.SUSPENDED_LINKS)).isEqualTo(2);
     }
 
     @Test
@@ -853,11 +854,11 @@ class ResumableLinkRegistryTest {
         for (int i = 0; i < links; i++) {
             leave("link " + i, ofLink);
         }
-        assertThat(lab.counters().keptDeliveries()).isEqualTo(ResumableLinkRegistry.MAX_DELIVERIES);
+        assertThat(lab.counters().get(Counter.SUSPENDED_DELIVERIES)).isEqualTo(ResumableLinkRegistry.MAX_DELIVERIES);
         assertThat(dropped).isEmpty();
         leave("one more", 1);
         assertThat(dropped).hasSize(ofLink).containsOnly("link 0");
-        assertThat(lab.counters().keptLinks()).isEqualTo(links);
-        assertThat(lab.counters().keptDeliveries()).isEqualTo(ResumableLinkRegistry.MAX_DELIVERIES - ofLink + 1);
+        assertThat(lab.counters().get(Counter.SUSPENDED_LINKS)).isEqualTo(links);
+        assertThat(lab.counters().get(Counter.SUSPENDED_DELIVERIES)).isEqualTo(ResumableLinkRegistry.MAX_DELIVERIES - ofLink + 1);
     }
 }

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp10;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
@@ -60,7 +61,7 @@ class SlowConsumerLinkTest {
         peer.expectNothing();
         assertThat(lab.counters().readyMessages()).isEqualTo(4);
         assertThat(lab.counters().unsettledMessages()).isZero();
-        assertThat(lab.counters().consumersCut()).isEqualTo(1);
+        assertThat(lab.counters().get(Counter.CONSUMERS_DISCONNECTED)).isEqualTo(1);
 
         peer.attachReceiver(2, "q");
         peer.send(Amqp10TestPeer.credit(2, 0, 1));
@@ -78,7 +79,7 @@ class SlowConsumerLinkTest {
         peer.send(Amqp10TestPeer.credit(0, 1, 0));
         periods(5);
         peer.expectNothing();
-        assertThat(lab.counters().slowConsumersFound()).isZero();
+        assertThat(lab.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isZero();
     }
 
     @Test

@@ -4,6 +4,7 @@ import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.interop.contract.ContractDestination.Kind;
 import io.sluicemq.interop.contract.ContractSession.AckMode;
@@ -97,13 +98,13 @@ class FullAddressContractTest {
     @Contract(ContractFeature.FULL_POLICIES)
     void shouldConfirmBeyondTheLimit(ContractFixture fixture, Kind kind, Overflow overflow) throws Exception {
         ContractDestination destination = limited(fixture, kind, AddressFullPolicy.valueOf(overflow.name()));
-        long dropped = fixture.counters().droppedByPolicy();
+        long dropped = fixture.counters().get(Counter.DROPPED_BY_POLICY);
 
         fixture.confirmedSession().send(destination, numbers(1, SENT));
 
         fixture.consumeRetained(destination).take(overflow.kept);
         fixture.awaitStored(0);
-        assertThat(fixture.counters().droppedByPolicy() - dropped).isEqualTo(SENT - overflow.kept.length);
+        assertThat(fixture.counters().get(Counter.DROPPED_BY_POLICY) - dropped).isEqualTo(SENT - overflow.kept.length);
     }
 
     @Contract(ContractFeature.CONSUME_WHILE_BLOCKED)

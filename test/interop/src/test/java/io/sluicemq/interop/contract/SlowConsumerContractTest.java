@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.AlreadyClosedException;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.interop.contract.ContractDestination.Kind;
 import io.sluicemq.interop.contract.ContractSession.AckMode;
@@ -39,7 +40,7 @@ class SlowConsumerContractTest {
     }
 
     private static void awaitSlowConsumers(ContractFixture fixture, long count) {
-        ContractFixture.eventually(() -> assertThat(fixture.counters().slowConsumers()).isEqualTo(count));
+        ContractFixture.eventually(() -> assertThat(fixture.counters().get(Counter.SLOW_CONSUMERS)).isEqualTo(count));
     }
 
     @Contract(ContractFeature.SLOW_CONSUMERS)

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.interop.contract.CoreClient;
 import io.sluicemq.server.AddressOptions;
@@ -94,7 +95,7 @@ class CoreApiTest extends CoreTestBase {
                         .messageCount(5)
                         .checkPeriod(Duration.ofMillis(100)))));
 
-        await().until(() -> server.counters().slowConsumers() == 1);
+        await().until(() -> server.counters().get(Counter.SLOW_CONSUMERS) == 1);
     }
 
     @Test

@@ -10,6 +10,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
 import com.rabbitmq.client.ShutdownSignalException;
 import com.rabbitmq.client.impl.Method;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.campaign.RawAmqp091Client;
 import io.sluicemq.interop.lab.AmqpCloseReason;
@@ -123,7 +124,7 @@ class BlockedPublisherTest {
     @ValueSource(booleans = {true, false})
     @Spec({"0-9-1 channel.flow", "0-9-1 connection.close"})
     void shouldDropParkedPublishesOnCloseTimeout(boolean aborts, InteropFixture lab) throws Exception {
-        long before = lab.counters().droppedUnconfirmed();
+        long before = lab.counters().get(Counter.DROPPED_UNCONFIRMED);
         Connection connection = lab.connect();
         BackgroundPublisher sender = block(lab, connection.createChannel(), Mode.CONFIRMED);
         long parked = lab.counters().parkedMessages();
@@ -137,7 +138,7 @@ class BlockedPublisherTest {
         assertThat(sender.failure()).isInstanceOf(ShutdownSignalException.class);
         lab.awaitParked(0);
         // Some messages may have been in flight when the publisher was blocked.
-        assertThat(lab.counters().droppedUnconfirmed() - before).isBetween(parked, (long) sender.sent());
+        assertThat(lab.counters().get(Counter.DROPPED_UNCONFIRMED) - before).isBetween(parked, (long) sender.sent());
         assertThat(lab.drain(full)).hasSize(LIMIT);
     }
 

@@ -9,6 +9,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.interop.lab.BackgroundPublisher;
 import io.sluicemq.interop.lab.BackgroundPublisher.Mode;
@@ -106,7 +107,7 @@ class HeadOfLineBlockingTest {
 
         sender.shouldFinish();
         assertThat(lab.counters().parkedMessages()).isZero();
-        assertThat(lab.counters().parkedBytes()).isZero();
+        assertThat(lab.counters().get(Counter.PARKED_BYTES)).isZero();
     }
 
     @Test

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.AddressOptions;
@@ -97,7 +98,7 @@ class DeliveryArgumentsTest {
         try (var jms = factory.createConnection()) {
             Session session = jms.createSession(Session.SESSION_TRANSACTED);
             session.createProducer(session.createQueue("q")).send(session.createMessage());
-            InteropFixture.until("the transaction times out", () -> broker.counters().refusedByPolicy() == 1);
+            InteropFixture.until("the transaction times out", () -> broker.counters().get(Counter.REFUSED_BY_POLICY) == 1);
             assertThatThrownBy(session::commit)
                     .isInstanceOf(TransactionRolledBackException.class)
                     .hasMessageContaining("timed out");

@@ -9,6 +9,7 @@ import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.interop.lab.BackgroundPublisher;
@@ -435,6 +436,6 @@ class FlowControlRegressionTest {
 
     /** Returns the number of messages dropped by any kind of limit. */
     private static long dropped(InteropFixture lab) {
-        return lab.counters().droppedByLimit() + lab.counters().droppedByPolicy() + lab.counters().refusedByPolicy();
+        return lab.counters().get(Counter.DROPPED_BY_LIMIT) + lab.counters().get(Counter.DROPPED_BY_POLICY) + lab.counters().get(Counter.REFUSED_BY_POLICY);
     }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.base.Quota;
@@ -108,7 +109,7 @@ class UserLimitsInteropTest {
     @Test
     void shouldEnforceMessageSizeLimitOnEachProtocol() throws Exception {
         limit(UserLimit.MESSAGE_BYTES, 1_000);
-        long refused = broker.broker.counters().refusedByUserLimit();
+        long refused = broker.broker.counters().get(Counter.REFUSED_BY_USER_LIMIT);
         try (Connection connection = broker.rabbit(SecuredBroker.ANN)) {
             Channel channel = connection.createChannel();
             channel.confirmSelect();
@@ -130,7 +131,7 @@ class UserLimitsInteropTest {
         producer.send(bytes(session, 1_000));
         assertThatThrownBy(() -> producer.send(bytes(session, 2_001))).isInstanceOf(JMSException.class)
                 .hasMessageContaining("message exceeds the size limit of 2000 bytes");
-        assertThat(broker.broker.counters().refusedByUserLimit()).isEqualTo(refused + 2);
+        assertThat(broker.broker.counters().get(Counter.REFUSED_BY_USER_LIMIT)).isEqualTo(refused + 2);
         try (Connection boss = broker.rabbit(SecuredBroker.BOSS)) {
             boss.createChannel().basicPublish("", "sizes", null, new byte[2_001]);
         }
@@ -241,7 +242,7 @@ class UserLimitsInteropTest {
                 assertThat(limited.reload().applied()).containsExactly("virtual-host-limits");
                 another.queueDeclare("d", false, false, false, null);
                 factory.newConnection().close();
-                assertThat(limited.counters().refusedByUserLimit()).isEqualTo(3);
+                assertThat(limited.counters().get(Counter.REFUSED_BY_USER_LIMIT)).isEqualTo(3);
             }
         }
     }

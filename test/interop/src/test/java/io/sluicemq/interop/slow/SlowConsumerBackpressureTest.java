@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Delivery;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
@@ -74,7 +75,7 @@ class SlowConsumerBackpressureTest {
     private DeliveryRecorder stalledConsumer(Channel channel, String queue) throws Exception {
         channel.basicQos(PREFETCH);
         DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, false);
-        InteropFixture.until("the consumer is detected as slow", () -> broker.counters().slowConsumers() == 1);
+        InteropFixture.until("the consumer is detected as slow", () -> broker.counters().get(Counter.SLOW_CONSUMERS) == 1);
         return mailbox;
     }
 

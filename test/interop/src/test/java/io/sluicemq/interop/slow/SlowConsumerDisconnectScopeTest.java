@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
@@ -136,7 +137,7 @@ class SlowConsumerDisconnectScopeTest {
         Session session = connection.createSession(Session.CLIENT_ACKNOWLEDGE);
         MessageConsumer going = session.createConsumer(new JmsQueue(other));
         MessageConsumer consumer = session.createConsumer(new JmsQueue(slow));
-        InteropFixture.until("the consumer is disconnected", () -> broker.counters().consumersCut() == 1);
+        InteropFixture.until("the consumer is disconnected", () -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED) == 1);
 
         InteropFixture.until("the client is notified", () -> {
             try {
@@ -195,7 +196,7 @@ class SlowConsumerDisconnectScopeTest {
         lab.sendNumbers(slow, 1, 1);
         assertThat(taken.poll(10, TimeUnit.SECONDS)).isEqualTo("1");
         lab.sendNumbers(slow, 2, 20);
-        InteropFixture.until("the consumer is disconnected", () -> broker.counters().consumersCut() == 1);
+        InteropFixture.until("the consumer is disconnected", () -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED) == 1);
         go.countDown();
         shouldUndoAllOf(session, slow, problems);
     }

@@ -2,6 +2,7 @@ package io.sluicemq.interop.slow;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.interop.lab.InteropFixture;
@@ -57,9 +58,9 @@ final class SlowConsumerInteropFixture {
         try {
             lab.cleanUp();
             BrokerCounters after = broker.counters();
-            assertThat(after.slowConsumers()).isZero();
+            assertThat(after.get(Counter.SLOW_CONSUMERS)).isZero();
             assertThat(after.messageBytes()).isZero();
-            assertThat(after.failedChecks()).isZero();
+            assertThat(after.get(Counter.FAILED_CHECKS)).isZero();
         } finally {
             broker.close();
         }

@@ -11,6 +11,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.DefaultConsumer;
 import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.ShutdownSignalException;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
@@ -122,7 +123,7 @@ class SlowConsumerInteropTest {
             await().atMost(SOON).untilAsserted(() -> assertThat(received).hasSize(COUNT + 1));
             publish(publisher, 10);
             await().atMost(SOON).untilAsserted(() -> assertThat(received).hasSize(COUNT + 11));
-            assertThat(broker.counters().consumersCut()).isEqualTo(1);
+            assertThat(broker.counters().get(Counter.CONSUMERS_DISCONNECTED)).isEqualTo(1);
             await().atMost(SOON).untilAsserted(() -> assertThat(broker.counters().messageBytes()).isZero());
             connection.close();
             assertThat(broker.failedTasks()).isZero();
@@ -165,7 +166,7 @@ class SlowConsumerInteropTest {
             List<String> received = consumeAll(channel, queue);
             await().atMost(SOON).untilAsserted(() -> assertThat(received).hasSize(COUNT));
             assertThat(received).startsWith("m" + 2 * COUNT).endsWith("m" + (3 * COUNT - 1));
-            assertThat(broker.counters().droppedByPolicy()).isEqualTo(2 * COUNT);
+            assertThat(broker.counters().get(Counter.DROPPED_BY_POLICY)).isEqualTo(2 * COUNT);
             connection.close();
         }
     }
@@ -182,7 +183,7 @@ class SlowConsumerInteropTest {
             publisher.confirmSelect();
             publish(publisher, COUNT + 1);
             publisher.waitForConfirmsOrDie(5_000);
-            await().atMost(SOON).untilAsserted(() -> assertThat(broker.counters().slowConsumers()).isEqualTo(1));
+            await().atMost(SOON).untilAsserted(() -> assertThat(broker.counters().get(Counter.SLOW_CONSUMERS)).isEqualTo(1));
 
             publish(publisher, 1);
             assertThatThrownBy(() -> publisher.waitForConfirms(500)).isInstanceOf(TimeoutException.class);

@@ -2,6 +2,7 @@ package io.sluicemq.interop.slow;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
@@ -109,13 +110,13 @@ class SlowConsumerMatrixTest {
         assertThat(slow.take(1)).containsExactly(0);
         assertThat(slow.hold(1)).containsExactly(1);
 
-        feed.until("the consumer is disconnected", () -> broker.counters().consumersCut() > 0);
+        feed.until("the consumer is disconnected", () -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED) > 0);
         slow.shouldBeDisconnected();
         feed.step(100);
 
         BrokerCounters after = broker.counters();
-        assertThat(after.consumersCut()).isEqualTo(1);
-        assertThat(after.slowConsumersFound()).isPositive();
+        assertThat(after.get(Counter.CONSUMERS_DISCONNECTED)).isEqualTo(1);
+        assertThat(after.get(Counter.SLOW_CONSUMERS_FOUND)).isPositive();
         if (durable) {
             InteropFixture.until("its deliveries are requeued", () -> broker.counters().unsettledMessages() == 0);
             slow.close();
@@ -160,7 +161,7 @@ class SlowConsumerMatrixTest {
         feed.step(1);
         // One of the clients pauses its session until the first receive, and a paused consumer is not slow.
         slow.take(1);
-        feed.until("the consumer is disconnected", () -> broker.counters().consumersCut() > 0);
+        feed.until("the consumer is disconnected", () -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED) > 0);
 
         InteropFixture.until("its queue is deleted, and the memory of its messages free", () -> {
             BrokerCounters counters = broker.counters();
@@ -193,8 +194,8 @@ class SlowConsumerMatrixTest {
         } while (got.getLast() < feed.published() - 1);
         assertThat(got).isSorted().doesNotHaveDuplicates().hasSizeBetween(RING - 1, RING)
                 .endsWith(feed.published() - 2, feed.published() - 1);
-        assertThat(broker.counters().droppedByPolicy()).isEqualTo(feed.published() - 1 - got.size());
-        assertThat(broker.counters().consumersCut()).isZero();
+        assertThat(broker.counters().get(Counter.DROPPED_BY_POLICY)).isEqualTo(feed.published() - 1 - got.size());
+        assertThat(broker.counters().get(Counter.CONSUMERS_DISCONNECTED)).isZero();
         slow.shouldBeConnected();
         endSubscription(slow, durable);
     }
@@ -223,7 +224,7 @@ class SlowConsumerMatrixTest {
         feed.stop();
         feed.shouldHaveArrived();
         assertThat(flowing).isNotDone();
-        assertThat(broker.counters().slowConsumers()).isPositive();
+        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS)).isPositive();
 
         for (int left = feed.published() - got.size(); left > 0; left = feed.published() - got.size()) {
             got.addAll(slow.take(Math.min(left, TestTopicSubscriber.PREFETCH)));
@@ -234,7 +235,7 @@ class SlowConsumerMatrixTest {
         }
         assertThat(got).containsExactlyElementsOf(numbers(0, feed.published()));
         feed.shouldHaveArrived();
-        assertThat(broker.counters().consumersCut()).isZero();
+        assertThat(broker.counters().get(Counter.CONSUMERS_DISCONNECTED)).isZero();
         slow.shouldBeConnected();
         endSubscription(slow, durable);
     }
@@ -249,18 +250,18 @@ class SlowConsumerMatrixTest {
         TestTopicSubscriber slow = subscribe(client, topic, mode, durable, DisconnectScope.CHANNEL);
         feed.step(1);
         List<Integer> got = new ArrayList<>(slow.take(1));
-        feed.until("the consumer is detected as slow", () -> broker.counters().slowConsumersFound() > 0);
-        assertThat(broker.counters().slowConsumers()).isEqualTo(1);
+        feed.until("the consumer is detected as slow", () -> broker.counters().get(Counter.SLOW_CONSUMERS_FOUND) > 0);
+        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS)).isEqualTo(1);
         slow.shouldBeConnected();
 
         while (got.size() < feed.published()) {
             got.addAll(slow.take(Math.min(feed.published() - got.size(), TestTopicSubscriber.PREFETCH)));
         }
         assertThat(got).containsExactlyElementsOf(numbers(0, feed.published()));
-        assertThat(broker.counters().consumersCut()).isZero();
+        assertThat(broker.counters().get(Counter.CONSUMERS_DISCONNECTED)).isZero();
         slow.shouldBeConnected();
         endSubscription(slow, durable);
-        InteropFixture.until("it is not slow any more", () -> broker.counters().slowConsumers() == 0);
+        InteropFixture.until("it is not slow any more", () -> broker.counters().get(Counter.SLOW_CONSUMERS) == 0);
     }
 
     private static List<Integer> numbers(int from, int to) {

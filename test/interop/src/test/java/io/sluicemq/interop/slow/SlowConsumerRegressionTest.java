@@ -8,6 +8,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.Method;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
@@ -88,7 +89,7 @@ class SlowConsumerRegressionTest {
         DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, false);
         mailbox.next(10);
         long start = System.nanoTime();
-        InteropFixture.until("the consumer is detected as slow", () -> broker.counters().slowConsumers() == 1);
+        InteropFixture.until("the consumer is detected as slow", () -> broker.counters().get(Counter.SLOW_CONSUMERS) == 1);
         // Two periods, plus a margin for a busy machine.
         assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(PERIOD.multipliedBy(2).plusSeconds(2));
         assertThat(channel.isOpen()).isTrue();
@@ -128,11 +129,11 @@ class SlowConsumerRegressionTest {
                 }
             } while (marker.isOpen());
         }
-        assertThat(broker.counters().slowConsumersFound()).isEqualTo(sentinels.cut());
+        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(sentinels.cut());
 
         sendLarge(queue, 300);
         InteropFixture.until("the consumer is disconnected",
-                () -> broker.counters().consumersCut() == sentinels.cut() + 1);
+                () -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED) == sentinels.cut() + 1);
         Method close = client.skipTo(1, AMQP.Channel.Close.class);
         assertThat(((AMQP.Channel.Close) close).getReplyCode()).isEqualTo(506);
         assertThat(((AMQP.Channel.Close) close).getReplyText()).isEqualTo("Consuming too slow.");
@@ -169,11 +170,11 @@ class SlowConsumerRegressionTest {
                 }
             } while (marker.isOpen());
         }
-        assertThat(broker.counters().slowConsumersFound()).isEqualTo(sentinels.cut());
+        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(sentinels.cut());
 
         sendLarge(queue, 300);
         InteropFixture.until("the consumer is disconnected",
-                () -> broker.counters().consumersCut() == sentinels.cut() + 1);
+                () -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED) == sentinels.cut() + 1);
         Detach detach = peer.skipTo(Detach.class);
         assertThat(detach.getClosed()).isTrue();
         assertThat(detach.getError().getCondition()).hasToString("amqp:resource-limit-exceeded");
@@ -238,9 +239,9 @@ class SlowConsumerRegressionTest {
             DeliveryRecorder mailbox = new DeliveryRecorder(channel);
             channel.basicConsume(queue, false, "the same tag", mailbox);
             mailbox.next(5);
-            long found = broker.counters().slowConsumersFound();
+            long found = broker.counters().get(Counter.SLOW_CONSUMERS_FOUND);
             InteropFixture.until("the consumer is detected as slow",
-                    () -> broker.counters().slowConsumersFound() > found);
+                    () -> broker.counters().get(Counter.SLOW_CONSUMERS_FOUND) > found);
             lab.dropSocket(first);
 
             Channel next = lab.connect().createChannel();

@@ -8,6 +8,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.DefaultConsumer;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.Envelope;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.interop.lab.AmqpCloseReason;
@@ -81,7 +82,7 @@ class SlowConsumerThresholdTest {
         Channel channel = stalledConsumer(queue);
         sentinels.awaitChecks();
         assertThat(channel.isOpen()).as("exactly at the threshold").isTrue();
-        assertThat(broker.counters().slowConsumersFound()).isEqualTo(sentinels.cut());
+        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(sentinels.cut());
 
         AmqpCloseReason.of(channel, () -> lab.send(queue, "0")).shouldBe(TOO_SLOW);
         InteropFixture.until("its deliveries are requeued", () -> lab.depth(queue) == THRESHOLD + 1);
@@ -160,7 +161,7 @@ class SlowConsumerThresholdTest {
         }
         channel.exchangeDeclarePassive("amq.direct");
         assertThat(rounds).isGreaterThan(1);
-        assertThat(broker.counters().consumersCut()).isEqualTo(sentinels.cut());
+        assertThat(broker.counters().get(Counter.CONSUMERS_DISCONNECTED)).isEqualTo(sentinels.cut());
     }
 
     // ---- many
@@ -212,7 +213,7 @@ class SlowConsumerThresholdTest {
         }
         List<CountingSubscriber> fast = all.stream().filter(each -> !each.slow).toList();
         int published = 0;
-        for (; published < 30 || broker.counters().consumersCut() < 10; published++) {
+        for (; published < 30 || broker.counters().get(Counter.CONSUMERS_DISCONNECTED) < 10; published++) {
             lab.publish("amq.topic", "stocks.us.acme", Integer.toString(published));
             int expected = published + 1;
             InteropFixture.until("all fast ones have got message " + published,
@@ -221,8 +222,8 @@ class SlowConsumerThresholdTest {
         InteropFixture.until("the slow consumers are notified",
                 () -> all.stream().noneMatch(each -> each.slow && each.getChannel().isOpen()));
 
-        assertThat(broker.counters().consumersCut()).isEqualTo(10);
-        assertThat(broker.counters().slowConsumersFound()).isEqualTo(10);
+        assertThat(broker.counters().get(Counter.CONSUMERS_DISCONNECTED)).isEqualTo(10);
+        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(10);
         assertThat(broker.counters().queues()).isEqualTo(990);
         assertThat(fast).hasSize(990).allMatch(each -> each.getChannel().isOpen() && !each.disordered);
         assertThat(all).filteredOn(each -> each.slow).hasSize(10)

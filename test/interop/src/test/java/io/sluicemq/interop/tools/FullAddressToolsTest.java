@@ -2,6 +2,7 @@ package io.sluicemq.interop.tools;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.interop.lab.BackgroundPublisher;
 import io.sluicemq.interop.lab.DeliveryRecorder;
@@ -108,7 +109,7 @@ class FullAddressToolsTest {
         int published = Integer.parseInt(tool.awaitLine("published ").substring("published ".length()));
         tool.awaitLine("another channel");
         assertThat(lab.depth(queue)).isEqualTo(LIMIT);
-        assertThat(lab.counters().parkedBytes()).isBetween(200L << 10, 4 * (256L << 10) + BODY_BYTES);
+        assertThat(lab.counters().get(Counter.PARKED_BYTES)).isBetween(200L << 10, 4 * (256L << 10) + BODY_BYTES);
         DeliveryRecorder mailbox = InteropFixture.consume(lab.channel(), queue, true);
         List<Integer> numbers =
                 mailbox.next(published).stream().map(each -> BackgroundPublisher.number(each.getBody())).toList();

@@ -8,7 +8,6 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.metrics.BrokerCounters;
-import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.vhost.VirtualHost;
@@ -166,10 +165,10 @@ public final class EngineInspector {
     }
 
     public BrokerCounters counters() {
-        LoopCounters sum = new LoopCounters();
+        BrokerCounters sum = BrokerCounters.ZERO;
         for (int i = 0; i < engine.loops(); i++) {
-            sum.add(engine.context(i).counters);
+            sum = sum.plus(engine.context(i).metrics.snapshot());
         }
-        return sum.toCounters();
+        return sum;
     }
 }

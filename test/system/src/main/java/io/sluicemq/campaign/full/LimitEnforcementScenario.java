@@ -2,6 +2,7 @@ package io.sluicemq.campaign.full;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.settings.AddressFullPolicy;
@@ -52,7 +53,7 @@ final class LimitEnforcementScenario {
             BrokerCounters counters = broker.counters();
             out.printf("%d connections x %d bytes, limit %,d, %s: peak %,d bytes, %,d parked (%,d per connection)%n",
                     connections, BODY_BYTES, LIMIT, mode.name().toLowerCase(java.util.Locale.ROOT),
-                    state.highestBytes(), counters.parkedBytes(), counters.parkedBytes() / connections);
+                    state.highestBytes(), counters.get(Counter.PARKED_BYTES), counters.get(Counter.PARKED_BYTES) / connections);
             channel.queueDelete(queue);
             return state.highestBytes() <= LIMIT && publishers.stream().allMatch(each -> each.failure() == null);
         } finally {

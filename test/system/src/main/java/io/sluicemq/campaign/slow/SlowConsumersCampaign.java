@@ -2,6 +2,7 @@ package io.sluicemq.campaign.slow;
 
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
@@ -144,7 +145,7 @@ public final class SlowConsumersCampaign implements Callable<Integer> {
             }
             await("the memory is free", () -> broker.counters().messageBytes() == 0);
             out.printf("  all clients closed: %,d bytes of messages are left%n", broker.counters().messageBytes());
-            expect(broker.failedTasks() == 0 && broker.counters().failedChecks() == 0,
+            expect(broker.failedTasks() == 0 && broker.counters().get(Counter.FAILED_CHECKS) == 0,
                     "the broker has no internal errors");
         }
 
@@ -172,16 +173,16 @@ public final class SlowConsumersCampaign implements Callable<Integer> {
         private void print(FixedRateProducer producer, FixedDelaySubscriber fast, FixedDelaySubscriber slow,
                 BrokerCounters counters) {
             List<String> notes = new ArrayList<>();
-            if (counters.slowConsumers() > 0) {
+            if (counters.get(Counter.SLOW_CONSUMERS) > 0) {
                 notes.add("a consumer is too slow");
             }
             if (counters.parkedMessages() > 0) {
                 notes.add("the producer is blocked");
             }
-            if (counters.droppedByPolicy() > 0) {
-                notes.add("%,d dropped".formatted(counters.droppedByPolicy()));
+            if (counters.get(Counter.DROPPED_BY_POLICY) > 0) {
+                notes.add("%,d dropped".formatted(counters.get(Counter.DROPPED_BY_POLICY)));
             }
-            if (counters.consumersCut() > 0) {
+            if (counters.get(Counter.CONSUMERS_DISCONNECTED) > 0) {
                 notes.add("the slow subscriber was disconnected");
             }
             out.printf("  %8.1f %,10d %,10d %8s %,9d %,12d %s%n", (System.nanoTime() - startNanos) / 1e9,
@@ -211,17 +212,17 @@ public final class SlowConsumersCampaign implements Callable<Integer> {
                     alone.peakBytes() / 1024, beside.peakBytes() / 1024);
             BrokerCounters counters = broker.counters();
             boolean ends = kind == SlowConsumerPolicy.DELETE;
-            expect(ends == (slow.closeReason() != null) && counters.consumersCut() == (ends ? 1 : 0),
+            expect(ends == (slow.closeReason() != null) && counters.get(Counter.CONSUMERS_DISCONNECTED) == (ends ? 1 : 0),
                     ends ? "the slow subscriber alone is disconnected" : "no subscriber is disconnected");
             switch (kind) {
                 case DELETE -> {
                     expect("506 Consuming too slow.".equals(slow.closeReason()), "the reply code is 506");
                     expect(counters.queues() == 1, "its queue is deleted");
                 }
-                case CYCLE -> expect(counters.droppedByPolicy() > 0 && counters.slowConsumersFound() == 0,
+                case CYCLE -> expect(counters.get(Counter.DROPPED_BY_POLICY) > 0 && counters.get(Counter.SLOW_CONSUMERS_FOUND) == 0,
                         "its oldest messages are dropped");
-                case FLOW -> expect(beside.blocked() && counters.slowConsumers() == 1, "the producer is blocked");
-                case NOTIFY -> expect(counters.slowConsumers() == 1, "the slow subscriber is detected");
+                case FLOW -> expect(beside.blocked() && counters.get(Counter.SLOW_CONSUMERS) == 1, "the producer is blocked");
+                case NOTIFY -> expect(counters.get(Counter.SLOW_CONSUMERS) == 1, "the slow subscriber is detected");
             }
             if (kind != SlowConsumerPolicy.FLOW) {
                 expect(producerRatio >= minRatio, "the producer keeps its rate");

@@ -1,6 +1,7 @@
 package io.sluicemq.hostile.fuzz;
 
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.SaslExchange;
 import io.sluicemq.api.auth.SaslStep;
@@ -76,7 +77,7 @@ final class FuzzedBroker {
         loops.runAll();
         BrokerCounters left = counters();
         if (left.connections() != 0 || left.channels() != 0 || left.consumers() != 0 || left.parkedMessages() != 0
-                || left.unsettledMessages() > left.keptDeliveries() || left.messageBytes() < 0) {
+                || left.unsettledMessages() > left.get(Counter.SUSPENDED_DELIVERIES) || left.messageBytes() < 0) {
             throw new AssertionError("leaked resources: " + left);
         }
     }

@@ -1,0 +1,146 @@
+package io.sluicemq.api.admin;
+
+import java.util.Locale;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The values that each event loop counts and the broker sums. Every counter appears under its {@link #key()} in
+ * {@code /api/overview} and in the embedding API.
+ *
+ * <p>A counter with a metric name is also exported to Prometheus: as a total since start-up if the name ends in
+ * {@code _total}, otherwise as a gauge. The other counters are not exported, or are parts of a metric with labels.
+ */
+public enum Counter {
+
+    // ---- clients and topology
+
+    /** Open connections. */
+    CONNECTIONS,
+    /** Open channels and sessions. */
+    CHANNELS,
+    /** Consumers of all queues. */
+    CONSUMERS,
+    /** Open direct reply-to addresses. */
+    REPLY_ADDRESSES,
+    QUEUES("sluicemq_queues", "Queues in all virtual hosts."),
+    EXCHANGES("sluicemq_exchanges", "Exchanges declared by clients."),
+    BINDINGS("sluicemq_bindings", "Bindings created by clients."),
+    SUSPENDED_LINKS("sluicemq_links_suspended", "AMQP 1.0 links retained for clients to resume."),
+    /** The outgoing ones also count as {@link #UNSETTLED_MESSAGES}. */
+    SUSPENDED_DELIVERIES("sluicemq_deliveries_suspended", "Deliveries of suspended links."),
+    /** Requests denied for lack of permission. */
+    REFUSED_ACCESSES,
+    REFUSED_BY_USER_LIMIT("sluicemq_limit_refusals_total",
+            "Requests refused by a user, virtual host, topology, connection or matching limit, and"
+                    + " consumer and transaction timeouts."),
+    FAILED_CHECKS("sluicemq_failed_checks_total", "Periodic checks that failed with an internal error."),
+
+    // ---- messages
+
+    /** Messages ready for dispatch, counted once per queue. */
+    READY_MESSAGES,
+    /** Unacknowledged messages, counted once per queue. */
+    UNSETTLED_MESSAGES,
+    /** Messages scheduled for later delivery, counted once per queue. */
+    DELAYED_MESSAGES,
+    PUBLISHED("sluicemq_messages_published_total", "Messages accepted from producers, including unroutable ones."),
+    DELIVERED("sluicemq_messages_delivered_total", "Messages delivered to consumers, including redeliveries."),
+    REDELIVERED("sluicemq_messages_redelivered_total", "Messages redelivered to consumers."),
+    DEAD_LETTERED("sluicemq_messages_dead_lettered_total",
+            "Messages republished to a dead-letter exchange or address."),
+    QUARANTINED("sluicemq_messages_quarantined_total",
+            "Messages removed from a queue because their journal record is corrupt."),
+    DUPLICATES("sluicemq_duplicates_total", "Publishes discarded and commits rejected as duplicates."),
+    /** Messages dropped or rejected by a queue length limit and not dead-lettered. */
+    DROPPED_BY_LIMIT,
+    /** Messages that expired and were not dead-lettered. */
+    DROPPED_BY_EXPIRY,
+    /** Messages rejected by a consumer or over the delivery limit, and not dead-lettered. */
+    DROPPED_BY_REJECTION,
+    /** Messages dropped by the drop or ring policy. */
+    DROPPED_BY_POLICY,
+    /** Messages dropped to break a dead-letter cycle. */
+    DROPPED_IN_CYCLES,
+    /** Direct replies dropped because the receiver was too slow or disconnected. */
+    DROPPED_REPLIES,
+    /** Parked messages dropped because their connection closed. */
+    DROPPED_UNCONFIRMED,
+
+    // ---- flow control
+
+    PRODUCERS_BLOCKED("sluicemq_producers_blocked", "Producers blocked waiting for address capacity or credit."),
+    PRODUCER_BLOCKS("sluicemq_producer_blocks_total", "Number of times a producer became blocked."),
+    PARKED_MESSAGES("sluicemq_messages_parked", "Received messages waiting for address capacity."),
+    PARKED_BYTES("sluicemq_parked_bytes", "Size of parked messages."),
+    REFUSED_BY_POLICY("sluicemq_messages_refused_total",
+            "Publishes rejected by the `fail` policy, by `block-timeout`, or as larger than the limit."),
+    CONFIRMS_OUTSTANDING("sluicemq_confirms_outstanding", "Publishes awaiting a confirm or outcome."),
+    /** Publishes answered with a positive confirm or outcome. */
+    CONFIRMS_ACCEPTED,
+    /** Publishes answered with a negative confirm or outcome. */
+    CONFIRMS_REJECTED,
+    SLOW_CONSUMERS("sluicemq_slow_consumers", "Consumers and offline subscriptions currently marked as slow."),
+    /** Slow-consumer detections. */
+    SLOW_CONSUMERS_FOUND,
+    CONSUMERS_DISCONNECTED("sluicemq_consumers_disconnected_total", "Slow consumers disconnected by the broker."),
+    STALLED_CONNECTIONS_CLOSED("sluicemq_stalled_connections_closed_total",
+            "Connections closed because they did not read their large deliveries."),
+
+    // ---- memory
+
+    /** A message in several queues counts once. */
+    MESSAGE_BYTES("sluicemq_memory_used_bytes", "Memory used by messages."),
+    PAGED_OUT("sluicemq_page_outs_total", "Messages paged out to the journal."),
+    PAGED_OUT_BYTES("sluicemq_page_out_bytes_total", "Bytes paged out to the journal."),
+    PAGED_IN("sluicemq_page_ins_total", "Messages paged in from the journal."),
+    PAGED_IN_BYTES("sluicemq_page_in_bytes_total", "Bytes paged in from the journal."),
+    WAITING_READS("sluicemq_page_ins_waiting", "Journal reads of large messages that are waiting for memory."),
+    UNSENT_BYTES("sluicemq_unsent_large_message_bytes",
+            "Size of the deliveries of 64 KiB or more that have not reached their sockets."),
+    UNACKED_LIMITS_REACHED("sluicemq_unacked_limits_reached",
+            "Connections, counted per queue, at their memory limit for unacknowledged messages."),
+    TRAFFIC_HISTORY_BYTES("sluicemq_traffic_history_bytes", "Memory used by the history for charts, at most 8 MiB."),
+    BLOCKING_HISTORY_BYTES("sluicemq_blocking_history_bytes",
+            "Estimated memory used by blocking episodes, at most 4 MiB."),
+    EVICTED_EPISODES("sluicemq_blocking_episodes_evicted_total",
+            "Blocking episodes discarded because their history reached its memory limit."),
+
+    // ---- XA transactions
+
+    XA_BRANCHES("sluicemq_xa_branches", "XA branches in any state."),
+    XA_PREPARED("sluicemq_xa_prepared_branches", "Prepared XA branches that await an outcome."),
+    XA_BYTES("sluicemq_xa_memory_bytes", "Memory of XA branches."),
+    XA_TIMEOUTS("sluicemq_xa_timeouts_total", "XA branches rolled back by a timeout."),
+    XA_HEURISTICS("sluicemq_xa_heuristic_completions_total",
+            "Prepared XA branches that an operator committed or rolled back.");
+
+    /** The name and help text of a Prometheus metric. */
+    public record Metric(String name, String help) {}
+
+    private static final Pattern WORD_START = Pattern.compile("_(.)");
+
+    private final @Nullable String metricName;
+    private final String help;
+
+    Counter() {
+        this(null, "");
+    }
+
+    Counter(@Nullable String metricName, String help) {
+        this.metricName = metricName;
+        this.help = help;
+    }
+
+    /** Returns the constant's name in camel case, such as {@code readyMessages}. */
+    public String key() {
+        return WORD_START.matcher(name().toLowerCase(Locale.ROOT))
+                .replaceAll(match -> match.group(1).toUpperCase(Locale.ROOT));
+    }
+
+    /** Returns the metric that exports this counter alone, if there is one. */
+    public Optional<Metric> metric() {
+        return Optional.ofNullable(metricName).map(name -> new Metric(name, help));
+    }
+}
