@@ -48,6 +48,11 @@ public record QueueView(
         return readyMessages + unsettledMessages + delayedMessages;
     }
 
+    /** Returns the size of the {@link #messages()}. */
+    public long bytes() {
+        return readyBytes + unsettledBytes + delayedBytes;
+    }
+
     /** Returns {@code running}, {@code paused}, or {@code flow} while a producer is blocked. */
     public String state() {
         return paused ? "paused" : blockedProducers > 0 ? "flow" : "running";

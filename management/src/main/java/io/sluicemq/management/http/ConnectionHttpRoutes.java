@@ -41,7 +41,7 @@ final class ConnectionHttpRoutes {
             .key("user", ConnectionView::user)
             .key("protocol", ConnectionView::protocol)
             .key("product", ConnectionView::product)
-            .key("state", connection -> connection.details().state())
+            .key("state", connection -> CommonJsonFields.lowerCase(connection.details().state()))
             .key("channels", connection -> connection.details().channels().size())
             .key("consumers", ConnectionView::consumers)
             .key("recv_oct", connection -> connection.details().receivedBytes())
