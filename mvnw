@@ -32,6 +32,11 @@
 set -euf
 [ "${MVNW_VERBOSE-}" != debug ] || set -x
 
+# SluiceMQ: on another JDK, Maven would start a new compiler process for every module.
+if jdk=$(sh "$(dirname "$0")/.mvn/find-jdk"); then
+  export JAVA_HOME="$jdk"
+fi
+
 # OS specific support.
 native_path() { printf %s\\n "$1"; }
 case "$(uname)" in

@@ -63,8 +63,14 @@
       jqwik.database = target/jqwik-database
       jqwik.reporting.onlyfailures = true
     </junit.parameters>
-    <!-- Read by Surefire and Failsafe. "test/run extended" runs the tests with this tag. -->
-    <excludedGroups>extended</excludedGroups>
+    <!-- The default tier, which the profile "full" and "test/run release" extend. See CONTRIBUTING.md. -->
+    <excludedGroups>full,extended</excludedGroups>
+    <contract.clients>RABBITMQ,QPID_JMS,ARTEMIS,QPID_0_10,ACTIVEMQ_6</contract.clients>
+    <!-- Multiplies the tries of property tests and the seeds of simulations. -->
+    <test.effort>1</test.effort>
+    <!-- The test kit prints the output of failed tests, and test/report lists the slowest classes. -->
+    <surefire.printSummary>false</surefire.printSummary>
+    <failsafe.printSummary>false</failsafe.printSummary>
     <!-- Allows -Dtest and -Dit.test together with -am. -->
     <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
     <failsafe.failIfNoSpecifiedTests>false</failsafe.failIfNoSpecifiedTests>
@@ -462,6 +468,7 @@
             <forkedProcessTimeoutInSeconds>1800</forkedProcessTimeoutInSeconds>
             <systemPropertyVariables>
               <logback.configurationFile>${maven.multiModuleProjectDirectory}/.mvn/logback-test.xml</logback.configurationFile>
+              <test.effort>${test.effort}</test.effort>
             </systemPropertyVariables>
             <properties>
               <configurationParameters>${junit.parameters}</configurationParameters>
@@ -480,6 +487,7 @@
             <forkedProcessTimeoutInSeconds>1800</forkedProcessTimeoutInSeconds>
             <systemPropertyVariables>
               <logback.configurationFile>${maven.multiModuleProjectDirectory}/.mvn/logback-test.xml</logback.configurationFile>
+              <test.effort>${test.effort}</test.effort>
             </systemPropertyVariables>
             <properties>
               <configurationParameters>${junit.parameters}</configurationParameters>
@@ -625,6 +633,14 @@
   </build>
 
   <profiles>
+    <profile>
+      <!-- Adds all clients, the browser, other brokers, the documentation examples and the benchmark tools. -->
+      <id>full</id>
+      <properties>
+        <excludedGroups>extended</excludedGroups>
+        <contract.clients/>
+      </properties>
+    </profile>
     <profile>
       <!-- When Maven runs on another JDK, every compilation starts a new JVM. These options shorten its startup. -->
       <id>forked-compiler</id>

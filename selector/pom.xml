@@ -15,5 +15,10 @@
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-api</artifactId>
     </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-testkit</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 </project>

@@ -19,5 +19,10 @@
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-protocol-common</artifactId>
     </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-testkit</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 </project>

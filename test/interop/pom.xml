@@ -227,6 +227,7 @@
         <configuration>
           <systemPropertyVariables>
             <interop.uri>${interop.uri}</interop.uri>
+            <contract.clients>${contract.clients}</contract.clients>
           </systemPropertyVariables>
         </configuration>
       </plugin>

@@ -11,7 +11,7 @@
   </parent>
 
   <artifactId>sluicemq-test-report</artifactId>
-  <description>Runs last: lists the skipped tests and aggregates code coverage.</description>
+  <description>Runs last: lists the slow and the skipped tests, and aggregates code coverage.</description>
 
   <properties>
     <!-- If true, a test that was skipped for a missing prerequisite fails the build. -->
@@ -146,6 +146,11 @@
       <type>pom</type>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-testkit</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>
@@ -156,7 +161,7 @@
         <version>3.6.4</version>
         <executions>
           <execution>
-            <id>list-skipped-tests</id>
+            <id>report</id>
             <phase>verify</phase>
             <goals>
               <goal>exec</goal>
@@ -168,7 +173,7 @@
               <arguments>
                 <argument>-cp</argument>
                 <argument>${project.build.outputDirectory}</argument>
-                <argument>io.sluicemq.report.SkippedTestReport</argument>
+                <argument>io.sluicemq.report.BuildReport</argument>
                 <argument>${maven.multiModuleProjectDirectory}</argument>
                 <argument>${maven.build.timestamp}</argument>
                 <argument>${requirePrerequisites}</argument>

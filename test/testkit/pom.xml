@@ -12,6 +12,16 @@
   <artifactId>sluicemq-testkit</artifactId>
   <dependencies>
     <dependency>
+      <groupId>org.junit.platform</groupId>
+      <artifactId>junit-platform-launcher</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>net.jqwik</groupId>
+      <artifactId>jqwik</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-base</artifactId>
     </dependency>

@@ -36,5 +36,10 @@
       <artifactId>amqp-client</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-testkit</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 </project>

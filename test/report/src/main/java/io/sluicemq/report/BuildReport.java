@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -16,16 +17,18 @@ import org.w3c.dom.NodeList;
 import org.xml.sax.SAXException;
 
 /**
- * Lists the tests that Surefire and Failsafe skipped, grouped by reason. A reason that starts with
- * {@value #MISSING_PREREQUISITE} names a package or permission that would enable the test.
+ * Summarizes the results of Surefire and Failsafe: the test time of each module, the slowest classes, and the skipped
+ * tests, grouped by reason. A reason that starts with {@value #MISSING_PREREQUISITE} names a package or permission that
+ * would enable the test.
  */
-public final class SkippedTestReport {
+public final class BuildReport {
 
     private static final String MISSING_PREREQUISITE = "Missing prerequisite:";
     /** The depth of {@code protocol/amqp10/target/surefire-reports/TEST-*.xml}. */
     private static final int MAX_REPORT_DEPTH = 5;
+    private static final int SLOWEST_CLASSES = 30;
 
-    private SkippedTestReport() {}
+    private BuildReport() {}
 
     /** Takes the project directory, the build's start time (ISO 8601) and whether prerequisites are required. */
     public static void main(String[] args) throws IOException {
@@ -35,14 +38,23 @@ public final class SkippedTestReport {
     /** Prints the report and returns the exit code. Results left by earlier builds are ignored. */
     static int print(Path project, Instant buildStart, boolean strict, PrintStream out) throws IOException {
         Map<String, Map<String, Integer>> byReason = new TreeMap<>();
+        Map<String, Double> moduleSeconds = new TreeMap<>();
+        Map<String, Double> classSeconds = new TreeMap<>();
         for (Path file : resultFiles(project, buildStart)) {
-            NodeList skipped = parse(file).getElementsByTagName("skipped");
+            Element suite = parse(file);
+            double seconds = Double.parseDouble(suite.getAttribute("time").replace(",", ""));
+            Path module = project.relativize(file.getParent().getParent().getParent());
+            moduleSeconds.merge(module.toString(), seconds, Double::sum);
+            classSeconds.merge(suite.getAttribute("name"), seconds, Double::sum);
+            NodeList skipped = suite.getElementsByTagName("skipped");
             for (int i = 0; i < skipped.getLength(); i++) {
                 Element skip = (Element) skipped.item(i);
                 String testClass = ((Element) skip.getParentNode()).getAttribute("classname");
                 byReason.computeIfAbsent(reason(skip), _ -> new TreeMap<>()).merge(testClass, 1, Integer::sum);
             }
         }
+        printSlowest("Test time by module:", moduleSeconds, moduleSeconds.size(), out);
+        printSlowest("Slowest test classes:", classSeconds, SLOWEST_CLASSES, out);
         out.println(byReason.isEmpty() ? "No tests were skipped." : "Skipped tests, by reason:");
         byReason.forEach((reason, classes) -> {
             out.println("  " + reason);
@@ -53,6 +65,14 @@ public final class SkippedTestReport {
             return 1;
         }
         return 0;
+    }
+
+    private static void printSlowest(String heading, Map<String, Double> seconds, int limit, PrintStream out) {
+        out.println(heading);
+        seconds.entrySet().stream()
+                .sorted(Map.Entry.<String, Double>comparingByValue().reversed())
+                .limit(limit)
+                .forEach(entry -> out.printf(Locale.ROOT, "%8.1f s  %s%n", entry.getValue(), entry.getKey()));
     }
 
     private static List<Path> resultFiles(Path project, Instant since) throws IOException {

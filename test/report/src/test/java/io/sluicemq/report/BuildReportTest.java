@@ -11,7 +11,7 @@ import java.time.Instant;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class SkippedTestReportTest {
+class BuildReportTest {
 
     private static final String MISSING_PIKA = """
             <skipped>org.opentest4j.TestAbortedException: Assumption failed: Missing prerequisite: python3-pika
@@ -26,6 +26,8 @@ class SkippedTestReportTest {
     void shouldListSkippedTestsWithTheirPrerequisite() throws IOException {
         assertThat(report(MISSING_PIKA, Instant.EPOCH, false)).isZero();
         assertThat(output.toString().lines()).containsExactly(
+                "Test time by module:", "     1.5 s  test/interop",
+                "Slowest test classes:", "     1.5 s  a.PikaTest",
                 "Skipped tests, by reason:", "  Missing prerequisite: python3-pika", "      a.PikaTest (1)");
     }
 
@@ -49,7 +51,8 @@ class SkippedTestReportTest {
     private int report(String skipped, Instant buildStart, boolean strict) throws IOException {
         Path reports = Files.createDirectories(project.resolve("test/interop/target/failsafe-reports"));
         Files.writeString(reports.resolve("TEST-a.PikaTest.xml"),
-                "<testsuite><testcase classname='a.PikaTest'>" + skipped + "</testcase></testsuite>");
-        return SkippedTestReport.print(project, buildStart, strict, new PrintStream(output));
+                "<testsuite name='a.PikaTest' time='1.5'><testcase classname='a.PikaTest'>" + skipped
+                        + "</testcase></testsuite>");
+        return BuildReport.print(project, buildStart, strict, new PrintStream(output));
     }
 }
