@@ -16,13 +16,16 @@
     <test.module.flags>-Dtest.fork=${surefire.forkNumber}</test.module.flags>
   </properties>
   <dependencies>
+    <!-- The archive contains these tools, but the manifest's class path, with which the broker runs, does not. -->
     <dependency>
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-bench</artifactId>
+      <scope>provided</scope>
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-importer</artifactId>
+      <scope>provided</scope>
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>

@@ -44,6 +44,16 @@
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-bench</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-importer</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-test-system</artifactId>
       <version>${project.version}</version>
       <scope>test</scope>

@@ -14,6 +14,10 @@
 
   <dependencies>
     <dependency>
+      <groupId>info.picocli</groupId>
+      <artifactId>picocli</artifactId>
+    </dependency>
+    <dependency>
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-server</artifactId>
     </dependency>

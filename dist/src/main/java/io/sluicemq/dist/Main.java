@@ -1,7 +1,6 @@
 package io.sluicemq.dist;
 
 import io.sluicemq.base.option.DeprecatedNames;
-import io.sluicemq.bench.BenchCommand;
 import io.sluicemq.cli.HelpRenderer;
 import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.cli.admin.AddressLimitCommand;
@@ -156,9 +155,9 @@ public final class Main implements Runnable {
             case "xa" -> new XaCommand();
             case "cluster" -> new CommandLine(new ClusterCommand()).addSubcommand(new ForceRecoverCommand());
             case "reload" -> new ReloadCommand();
-            case "bench" -> new BenchCommand();
+            case "bench" -> ToolLoader.load("io.sluicemq.bench.BenchCommand");
             case "config" -> new ConfigCommand();
-            case "import" -> new ImportCommand();
+            case "import" -> ToolLoader.load("io.sluicemq.importer.ImportCommand");
             case "backup" -> new BackupCommand();
             case "journal" -> new JournalCommand();
             case "aot-cache" -> new AotCacheCommand();

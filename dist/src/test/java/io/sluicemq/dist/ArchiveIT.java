@@ -10,6 +10,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
+import java.util.jar.JarFile;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -77,6 +78,16 @@ class ArchiveIT {
     void shouldRunAsAPlainJar() throws Exception {
         String jar = home.resolve("lib/sluicemq-dist-" + ProductVersion.get() + ".jar").toString();
         assertPrintsVersion(ScriptRunner.run(elsewhere, Map.of(), JAVA + "/bin/java", "-jar", jar, "--version"));
+    }
+
+    @Test
+    void shouldKeepTheToolsOffTheClassPathOfTheBroker() throws Exception {
+        Path jar = home.resolve("lib/sluicemq-dist-" + ProductVersion.get() + ".jar");
+        try (JarFile file = new JarFile(jar.toFile())) {
+            assertThat(file.getManifest().getMainAttributes().getValue("Class-Path"))
+                    .contains("sluicemq-broker")
+                    .doesNotContain("sluicemq-bench", "sluicemq-importer", "qpid-jms-client", "jakarta.jms");
+        }
     }
 
     @Test

@@ -1,6 +1,5 @@
-package io.sluicemq.dist;
+package io.sluicemq.importer;
 
-import io.sluicemq.importer.ConfigImporter;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.List;
@@ -25,7 +24,7 @@ import picocli.CommandLine.Spec;
             "",
             "  sluicemq import broker.xml > sluicemq.yaml"
         })
-final class ImportCommand implements Callable<Integer> {
+public final class ImportCommand implements Callable<Integer> {
 
     @Spec
     private CommandSpec spec;

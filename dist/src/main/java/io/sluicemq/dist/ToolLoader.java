@@ -1,0 +1,42 @@
+package io.sluicemq.dist;
+
+import java.io.IOException;
+import java.net.URISyntaxException;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Loads the commands of the load generator and the importer. Their JAR files and client libraries are in the
+ * installation's {@code lib} directory, but not on the class path, so that a broker process cannot load them.
+ */
+final class ToolLoader {
+
+    private ToolLoader() {}
+
+    /**
+     * Returns a new instance of a command class.
+     *
+     * @throws IllegalStateException if the installation lacks the class
+     */
+    static Object load(String className) {
+        try {
+            Path lib = Path.of(Main.class.getProtectionDomain().getCodeSource().getLocation().toURI()).getParent();
+            List<URL> jars = new ArrayList<>();
+            try (DirectoryStream<Path> files = Files.newDirectoryStream(lib, "*.jar")) {
+                for (Path file : files) {
+                    jars.add(file.toUri().toURL());
+                }
+            }
+            // The loader stays open, because the command loads classes until the process exits.
+            ClassLoader loader = new URLClassLoader(jars.toArray(URL[]::new), Main.class.getClassLoader());
+            return loader.loadClass(className).getConstructor().newInstance();
+        } catch (IOException | URISyntaxException | ReflectiveOperationException e) {
+            throw new IllegalStateException("the installation is incomplete: cannot load " + className, e);
+        }
+    }
+}
