@@ -50,6 +50,7 @@
     <test.jit>-XX:TieredStopAtLevel=1</test.jit>
     <test.jit.optimizing>-XX:FreqInlineSize=35 -XX:MaxInlineLevel=4 -XX:InlineSmallCode=500</test.jit.optimizing>
     <test.module.flags/>
+    <analysis.skip>false</analysis.skip>
     <!-- Raised in modules that the rest of the build waits for. -->
     <integration.forks>1</integration.forks>
     <!-- Saves short-lived JVMs page faults and full collections. Huge pages are ignored where they are unavailable. -->
@@ -546,7 +547,7 @@
                   <include>*.md</include>
                   <include>*.xml</include>
                   <include>bin/*</include>
-                  <include>test/run</include>
+                  <include>test/r*</include>
                   <include>.ci/*</include>
                   <include>.mvn/*.*</include>
                   <include>docs/**/*.md</include>
@@ -639,6 +640,14 @@
       <properties>
         <excludedGroups>extended</excludedGroups>
         <contract.clients/>
+      </properties>
+    </profile>
+    <profile>
+      <!-- Skips the formatting check and the static analysis, for a build that repeats only tests. -->
+      <id>tests-only</id>
+      <properties>
+        <spotless.check.skip>true</spotless.check.skip>
+        <analysis.skip>true</analysis.skip>
       </properties>
     </profile>
     <profile>

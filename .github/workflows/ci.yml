@@ -13,7 +13,7 @@ permissions:
 jobs:
   verify:
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 240
     container:
       image: buildpack-deps:bookworm-scm
       # The full-disk tests mount a small tmpfs. The init process reaps the brokers that crash tests kill.
@@ -27,23 +27,18 @@ jobs:
       - name: Build and test
         if: github.event_name != 'schedule'
         run: .ci/run
-      - name: Build and test with coverage, then run the campaigns
+      - name: Run all tests and campaigns
         if: github.event_name == 'schedule'
-        run: |
-          .ci/run -Pcoverage,sbom -Dtest.jit= -DexcludedGroups=
-          test/run simulate --seeds 5000
-          test/run crash --rounds 50
-          test/run fuzz --seconds 300
-          test/run jazzer --seconds 300
-          test/run jazzer --seconds 120 --targets codec
-          test/run spring-boot
-          apt-get update -qq && apt-get install -y -qq --no-install-recommends python3-celery
-          test/run frameworks
+        run: .ci/run release
+      - name: Measure the coverage
+        if: github.event_name == 'schedule'
+        run: .ci/run -Pcoverage,sbom -Dtest.jit=
       - uses: actions/upload-artifact@v4
         if: always()
         with:
           name: reports
           path: |
             **/target/*-reports
+            target/release
             test/report/target/site
             dist/target/bom.json

@@ -18,6 +18,16 @@
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-bench</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-importer</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-dist</artifactId>
       <version>${project.version}</version>
       <scope>test</scope>
@@ -57,6 +67,7 @@
               <goal>testCompile</goal>
             </goals>
             <configuration>
+              <skip>${analysis.skip}</skip>
               <fork>true</fork>
               <compileSourceRoots>
                 <root>${maven.multiModuleProjectDirectory}</root>
