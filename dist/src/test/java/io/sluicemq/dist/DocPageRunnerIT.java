@@ -6,10 +6,12 @@ import io.sluicemq.dist.DocPage.Block;
 import io.sluicemq.dist.DocPage.Mark;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Checks that incorrect documentation is detected. */
+@Tag("full")
 class DocPageRunnerIT {
 
     @TempDir

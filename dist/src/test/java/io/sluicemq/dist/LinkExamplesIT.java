@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the scripts in {@code examples/} from the built archive. */
+@Tag("full")
 class LinkExamplesIT {
 
     @TempDir

@@ -16,10 +16,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs RabbitMQ's management CLI, from the Debian package rabbitmq-server, against the HTTP API. */
+@Tag("full")
 class RabbitmqadminIT {
 
     private static final Path SCRIPT = Stream.of(System.getenv("PATH").split(File.pathSeparator))

@@ -2,9 +2,11 @@ package io.sluicemq.benchmark;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
+@Tag("full")
 class LiveHeapProbeTest {
 
     @Test

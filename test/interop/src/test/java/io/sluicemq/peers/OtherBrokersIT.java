@@ -11,6 +11,7 @@ import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the {@link PeerScenarios} against the Java brokers, embedded in this JVM. */
+@Tag("full")
 class OtherBrokersIT {
 
     @TempDir
@@ -31,13 +32,11 @@ class OtherBrokersIT {
     }
 
     @TestFactory
-    @Tag("extended")
     Stream<DynamicTest> shouldLinkToActiveMq() throws Exception {
         return scenarios(new ActiveMqPeer(directory));
     }
 
     @TestFactory
-    @Tag("extended")
     Stream<DynamicTest> shouldLinkToBrokerJ() throws Exception {
         return scenarios(new BrokerJPeer(directory));
     }

@@ -22,7 +22,6 @@ import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -113,7 +112,6 @@ class SmallMemoryTest {
     }
 
     @Test
-    @Tag("extended")
     void shouldBlockPublisherAndStillDrain() throws Exception {
         int messages = 400_000;
         Thread flood =
@@ -154,7 +152,6 @@ class SmallMemoryTest {
     }
 
     @Test
-    @Tag("extended")
     void shouldBoundRepliesThatAreNotRead() throws IOException {
         Amqp091HostileClient server = publisher();
         Amqp091HostileClient client = peer(SMALL_RECEIVE_BUFFER);
@@ -183,7 +180,6 @@ class SmallMemoryTest {
     }
 
     @Test
-    @Tag("extended")
     void shouldCountTheEntriesOfAFanOut() throws IOException {
         Amqp091HostileClient publisher = publisher();
         publisher.send(RawFrames.exchangeDeclare(1, "f", "fanout", none -> {}, false, false, false, false, false));
@@ -199,7 +195,6 @@ class SmallMemoryTest {
     }
 
     @Test
-    @Tag("extended")
     void shouldBoundAnEndlessTransaction() throws Exception {
         Amqp091HostileClient publisher = publisher();
         publisher.send(RawFrames.txSelect(1));
@@ -213,7 +208,6 @@ class SmallMemoryTest {
     }
 
     @Test
-    @Tag("extended")
     void shouldBoundInputOfHundredsOfBlockedPublishers() throws IOException {
         flood(publisher(), many(RawFrames.message(1, "", "q", new byte[50_000], 100_000), 10), 200);
         awaitBlocked();
@@ -226,7 +220,6 @@ class SmallMemoryTest {
 
     /** Eight concurrent messages that do not fit in memory together, delivered to clients that do not read. */
     @Test
-    @Tag("extended")
     void shouldAdmitLargeMessagesSequentially() throws Exception {
         int size = 25 << 20;
         List<Thread> floods = new ArrayList<>();
@@ -258,7 +251,6 @@ class SmallMemoryTest {
 
     /** Netty 4.2.18 stops polling a socket that is half-closed while reads are paused. */
     @Test
-    @Tag("extended")
     void shouldReadAllInputOfBlockedPublisherAfterHalfClose() throws Exception {
         flood(publisher(), RawFrames.message(1, "", "q", new byte[100_000], 100_000), 10_000);
         awaitBlocked();

@@ -7,9 +7,11 @@ import java.net.URI;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs benchmarks against an in-memory client. */
+@Tag("full")
 class BenchmarkRunnerIT {
 
     private static final int LOST = 500;

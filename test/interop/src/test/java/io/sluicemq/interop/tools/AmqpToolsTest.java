@@ -10,11 +10,13 @@ import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** The command-line clients of rabbitmq-c, a client in C. */
 @ExtendWith(InteropExtension.class)
+@Tag("full")
 class AmqpToolsTest {
 
     @BeforeEach

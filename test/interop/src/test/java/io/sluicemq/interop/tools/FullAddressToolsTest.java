@@ -19,6 +19,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -27,6 +28,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 /** Full queues with Python and Node.js clients, which do not support channel.flow. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("has no address limits")
+@Tag("full")
 class FullAddressToolsTest {
 
     private static final int LIMIT = 50;

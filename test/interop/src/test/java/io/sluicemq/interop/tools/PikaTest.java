@@ -8,12 +8,14 @@ import io.sluicemq.interop.lab.Spec;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A client in Python. */
 @ExtendWith(InteropExtension.class)
+@Tag("full")
 class PikaTest {
 
     static String python() {

@@ -45,6 +45,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Tests the console in a browser against a broker with active, blocked and slow clients. */
+@Tag("full")
 class ConsoleTest {
 
     private static final JsonMapper JSON = new JsonMapper();

@@ -19,11 +19,13 @@ import java.util.Base64;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Tests the flow map endpoint and the console's static files over HTTP. */
+@Tag("full")
 class FlowMapTest {
 
     private static final JsonMapper JSON = new JsonMapper();
