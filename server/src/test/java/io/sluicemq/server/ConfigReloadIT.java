@@ -201,8 +201,8 @@ class ConfigReloadIT {
         Path data = dir.resolve("d");
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
             assertThat(ask("{\"command\": \"why\"}"))
-                    .isEqualTo(JSON.readTree("{\"addresses\": [], \"left_out\": 0, \"shortage\": null,"
-                            + " \"links\": [], \"links_left_out\": 0}"));
+                    .isEqualTo(JSON.readTree("{\"addresses\": [], \"omitted\": 0, \"resource_alarm\": null,"
+                            + " \"links\": [], \"links_omitted\": 0}"));
             assertThat(ask("{\"command\": \"why\", \"subject\": \"nothing\"}").get("addresses")).isEmpty();
             assertThat(ask("{\"command\": \"addresses\"}").get("total_count").asInt()).isZero();
             assertThat(broker.addressStates()).isEmpty();

@@ -199,7 +199,7 @@ class LargeQueueListingIT {
             JsonNode flow = get("/api/flow", Map.of());
             assertThat(flow.path("queues")).hasSize(1);
             assertThat(flow.path("queues").get(0).path("name").asString()).isEqualTo("q077777");
-            assertThat(flow.path("left_out").path("queues").asInt()).isEqualTo(QUEUES - 1);
+            assertThat(flow.path("omitted").path("queues").asInt()).isEqualTo(QUEUES - 1);
             assertThat(flow.path("rest").path("messages").asInt()).isZero();
         }
         assertThat(SCANNED.get() - before).isEqualTo(QUEUES + 5);

@@ -20,10 +20,10 @@ public record BrokerEvent(long atMillis, Kind kind, String virtualHost, String s
         /** An address blocked its first producer. */
         LIMIT_REACHED,
         /** A memory or disk alarm was raised or cleared. */
-        SHORTAGE,
+        RESOURCE_ALARM,
         /** The configuration was reloaded or partly changed. */
         RELOADED,
         /** An operator performed an admin action. */
-        ACT
+        ADMIN_ACTION
     }
 }

@@ -6,7 +6,7 @@ public enum NotReadyReason {
     LOG_FAILED("the journal has failed"),
     /** The disk is full, or the journal has reached its size limit. */
     LOG_FULL("the journal or its disk is full"),
-    MEMORY_SHORTAGE("a memory alarm is active"),
+    MEMORY_ALARM("a memory alarm is active"),
     UNJOINED("this node is not a member of the cluster"),
     NO_QUORUM("this node cannot reach a majority of the cluster"),
     CATCHING_UP("this node is copying or recovering the cluster's data"),

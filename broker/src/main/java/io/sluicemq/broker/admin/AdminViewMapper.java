@@ -89,7 +89,7 @@ final class AdminViewMapper {
     static AddressView address(AddressState state) {
         return new AddressView(
                 state.virtualHost(), state.address(), state.kind(), limits(state.limits()), state.usedBytes(),
-                state.usedMessages(), state.highestBytes(), state.creditBytes(), state.creditMessages(),
+                state.usedMessages(), state.peakBytes(), state.creditBytes(), state.creditMessages(),
                 state.droppedMessages(), state.refusedMessages(),
                 state.waiting().stream()
                         .map(each -> new AddressView.BlockedProducer(

@@ -487,7 +487,7 @@ public final class EngineAdmin implements BrokerAdmin {
     private <T> CompletableFuture<T> audited(
             AdminCaller actor, String virtualHost, String subject, String description, CompletableFuture<T> action) {
         action.thenRun(() -> {
-            recordEvent(BrokerEvent.Kind.ACT, virtualHost, subject, actor + " " + description);
+            recordEvent(BrokerEvent.Kind.ADMIN_ACTION, virtualHost, subject, actor + " " + description);
             AuditLogger.logChange(LogEvent.ADMIN_ACTION, actor.toString(),
                     description + " '" + subject + "' in vhost '" + virtualHost + "'");
         });

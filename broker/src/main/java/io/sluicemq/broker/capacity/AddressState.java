@@ -10,7 +10,7 @@ import java.util.List;
  * @param kind {@code queue}, {@code exchange}, {@code topic} or {@code virtual host}
  * @param limits the limits without temporary slow-consumer overrides
  * @param usedBytes stored plus reserved, like {@code usedMessages}
- * @param highestBytes peak usage since the address first had a limit
+ * @param peakBytes peak usage since the address first had a limit
  * @param creditBytes the part reserved for unused producer credit, like {@code creditMessages}
  * @param droppedMessages messages dropped by the full policy
  * @param refusedMessages messages rejected by the full policy
@@ -24,7 +24,7 @@ public record AddressState(
         AddressLimits limits,
         long usedBytes,
         long usedMessages,
-        long highestBytes,
+        long peakBytes,
         long creditBytes,
         long creditMessages,
         long droppedMessages,

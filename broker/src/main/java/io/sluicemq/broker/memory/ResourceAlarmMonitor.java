@@ -76,7 +76,7 @@ public final class ResourceAlarmMonitor {
             active = !active;
             if (loop.index() == 0) { // one event for the whole broker
                 events.add(
-                        BrokerEvent.Kind.SHORTAGE, "", "",
+                        BrokerEvent.Kind.RESOURCE_ALARM, "", "",
                         active ? blockedProducers() + " blocked: " + reason : "resource alarm cleared");
             }
         }

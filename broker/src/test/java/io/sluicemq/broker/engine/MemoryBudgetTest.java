@@ -75,18 +75,18 @@ class MemoryBudgetTest {
     @Test
     void shouldReportHowLongPublishersHaveBeenBlocked() {
         client.declares("large", Map.of());
-        assertThat(shortage()).isEmpty();
+        assertThat(resourceAlarm()).isEmpty();
 
         fill();
         broker.loops.advance(TimeUnit.MILLISECONDS.toNanos(250));
-        assertThat(shortage()).contains(new ResourceAlarm(
+        assertThat(resourceAlarm()).contains(new ResourceAlarm(
                 "message memory exceeds 80% of the budget of 1 MiB", 250, "producers of the largest holders", true,
                 false));
 
         purge();
-        assertThat(shortage()).isEmpty();
+        assertThat(resourceAlarm()).isEmpty();
         fill();
-        assertThat(shortage()).map(ResourceAlarm::sinceMillis).contains(0L);
+        assertThat(resourceAlarm()).map(ResourceAlarm::sinceMillis).contains(0L);
     }
 
     /** A protocol publishes its parked messages from within the callback, which can raise the alarm again. */
@@ -103,7 +103,7 @@ class MemoryBudgetTest {
         }
     }
 
-    private Optional<ResourceAlarm> shortage() {
+    private Optional<ResourceAlarm> resourceAlarm() {
         CompletableFuture<Optional<ResourceAlarm>> found = broker.engine.resourceAlarm();
         broker.loops.runAll();
         return found.join();

@@ -31,9 +31,9 @@ public record AddressReport(
     public ObjectNode toJson() {
         ObjectNode json = ApiJson.object();
         json.putArray("addresses").addAll(addresses.stream().map(address -> toJson(address)).toList());
-        json.put("left_out", omitted).putNull("shortage");
+        json.put("omitted", omitted).putNull("resource_alarm");
         if (alarm != null) {
-            ArrayNode largest = json.putObject("shortage")
+            ArrayNode largest = json.putObject("resource_alarm")
                     .put("reason", alarm.reason())
                     .put("since_ms", alarm.sinceMillis())
                     .put("blocked", alarm.blocked())
@@ -53,7 +53,7 @@ public record AddressReport(
                 .put("kind", address.kind())
                 .put("used_bytes", address.usedBytes())
                 .put("used_messages", address.usedMessages())
-                .put("highest_bytes", address.peakBytes())
+                .put("peak_bytes", address.peakBytes())
                 .put("credit_bytes", address.creditBytes())
                 .put("credit_messages", address.creditMessages())
                 .put("dropped_messages", address.droppedMessages())
@@ -125,10 +125,10 @@ public record AddressReport(
 
     /** Parses the response of {@code /api/why}. */
     public static AddressReport fromJson(JsonNode json) {
-        JsonNode alarm = json.path("shortage");
+        JsonNode alarm = json.path("resource_alarm");
         return new AddressReport(
                 json.path("addresses").valueStream().map(AddressReport::readAddress).toList(),
-                json.path("left_out").asInt(0),
+                json.path("omitted").asInt(0),
                 alarm.isObject()
                         ? new ResourceAlarmView(
                                 alarm.path("reason").asString(), alarm.path("since_ms").asLong(),
@@ -156,7 +156,7 @@ public record AddressReport(
                         limits.path("policy").asString(), optional(limits, "max_size_bytes"),
                         optional(limits, "max_messages"), optional(limits, "page_limit_bytes")),
                 json.path("used_bytes").asLong(), json.path("used_messages").asLong(),
-                json.path("highest_bytes").asLong(), json.path("credit_bytes").asLong(),
+                json.path("peak_bytes").asLong(), json.path("credit_bytes").asLong(),
                 json.path("credit_messages").asLong(), json.path("dropped_messages").asLong(),
                 json.path("refused_messages").asLong(),
                 json.path("waiting").valueStream().map(AddressReport::readProducer).toList(),

@@ -88,7 +88,7 @@ final class BridgeHttpRoutes {
             long released = call.await(server.links().release(host, name));
             String text = "released " + released + " in-doubt messages of link '" + name + "'";
             AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), text);
-            broker.recordEvent(BrokerEvent.Kind.ACT, host, name, call.actor() + " " + text);
+            broker.recordEvent(BrokerEvent.Kind.ADMIN_ACTION, host, name, call.actor() + " " + text);
             total += released;
         }
         return ApiResponse.of(ApiJson.object().put("released", total));
@@ -104,14 +104,14 @@ final class BridgeHttpRoutes {
                 || (subject == null ? row.isBlocked() : subject.equals(row.name()) || subject.equals(row.queue())));
     }
 
-    /** Adds {@code links}, blocked ones first and each with its queue's backlog, and {@code links_left_out}. */
+    /** Adds {@code links}, blocked ones first and each with its queue's backlog, and {@code links_omitted}. */
     void append(ApiRequest call, ObjectNode response, Predicate<BridgeRow> relevant) {
         List<BridgeRow> found = BridgeRow.visible(call, server)
                 .filter(relevant)
                 .sorted(Comparator.comparing(BridgeRow::isBlocked).reversed().thenComparing(BridgeRow.BY_NAME))
                 .toList();
         List<BridgeRow> shown = found.subList(0, Math.min(found.size(), MAX_EXPLAINED));
-        ArrayNode links = response.put("links_left_out", found.size() - shown.size()).putArray("links");
+        ArrayNode links = response.put("links_omitted", found.size() - shown.size()).putArray("links");
         if (shown.isEmpty()) {
             return;
         }

@@ -78,7 +78,7 @@ final class BrokerHttpRoutes {
                 .put("message_bytes", overview.memoryBytes())
                 .put("message_limit_bytes", overview.memoryLimitBytes());
         overview.resourceAlarm().ifPresentOrElse(
-                alarm -> json.set("shortage", ApiJson.tree(alarm)), () -> json.putNull("shortage"));
+                alarm -> json.set("resource_alarm", ApiJson.tree(alarm)), () -> json.putNull("resource_alarm"));
         ObjectNode byKey = json.putObject("counters");
         new TreeMap<>(counters).forEach((counter, value) -> byKey.put(counter.key(), value));
         json.set("loops", ApiJson.tree(overview.loops()));

@@ -179,7 +179,7 @@ final class ConnectionHttpRoutes {
                 .put("product", connection.product())
                 .put("container_id", connection.identity())
                 .put("state", CommonJsonFields.lowerCase(details.state()))
-                .put("waits_for", details.blockedReason());
+                .put("blocked_by", details.blockedReason());
         putAddress(json, "peer_", details.peer());
         Matcher endpoints = ENDPOINTS.matcher(connection.name());
         if (endpoints.lookingAt()) {
@@ -263,7 +263,7 @@ final class ConnectionHttpRoutes {
                 .put("user", each.connection().user())
                 .put("node", node)
                 .put("state", channel.blockedOn().isEmpty() ? "running" : "flow")
-                .put("waits_for", channel.blockedOn())
+                .put("blocked_by", channel.blockedOn())
                 .put("consumer_count", channel.consumers())
                 .put("messages_unacknowledged", channel.unsettled())
                 .put("messages_unconfirmed", channel.parkedMessages())

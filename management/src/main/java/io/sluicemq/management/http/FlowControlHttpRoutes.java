@@ -39,7 +39,7 @@ final class FlowControlHttpRoutes {
             .key("kind", AddressView::kind)
             .key("used_bytes", AddressView::usedBytes)
             .key("used_messages", AddressView::usedMessages)
-            .key("highest_bytes", AddressView::peakBytes)
+            .key("peak_bytes", AddressView::peakBytes)
             .key("credit_bytes", AddressView::creditBytes)
             .key("dropped_messages", AddressView::droppedMessages)
             .key("refused_messages", AddressView::rejectedMessages)
@@ -194,7 +194,7 @@ final class FlowControlHttpRoutes {
         call.await(broker.events()).stream()
                 .filter(each -> kind == null || CommonJsonFields.lowerCase(each.kind()).equals(kind))
                 .filter(each -> each.virtualHost().isEmpty()
-                        ? wholeBroker || each.kind() == BrokerEvent.Kind.SHORTAGE
+                        ? wholeBroker || each.kind() == BrokerEvent.Kind.RESOURCE_ALARM
                         : call.login().user().canAccess(each.virtualHost()))
                 .limit(count)
                 .forEach(each -> all.addObject()

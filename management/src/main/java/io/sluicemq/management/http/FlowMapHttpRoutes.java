@@ -114,11 +114,11 @@ final class FlowMapHttpRoutes {
                 .limit(MAX_QUEUES)
                 .forEach(each -> addresses.add(AddressReport.toJson(each)));
         call.await(broker.resourceAlarm()).ifPresentOrElse(
-                found -> json.putObject("shortage")
+                found -> json.putObject("resource_alarm")
                         .put("reason", found.reason())
                         .put("blocked", found.blocked())
                         .put("since_ms", found.sinceMillis()),
-                () -> json.putNull("shortage"));
+                () -> json.putNull("resource_alarm"));
         links.append(call, json, row -> {
             NodeId node = new NodeId(row.virtualHost(), row.queue());
             return queues.contains(node) || exchanges.containsKey(node)
@@ -126,7 +126,7 @@ final class FlowMapHttpRoutes {
                             && hosts.contains(row.virtualHost()));
         });
         json.put("connections", connections.size());
-        json.set("left_out", omitted.put("queues", selection.omitted().queues()));
+        json.set("omitted", omitted.put("queues", selection.omitted().queues()));
         json.set("rest", rest(selection.omitted()));
         return ApiResponse.of(json);
     }

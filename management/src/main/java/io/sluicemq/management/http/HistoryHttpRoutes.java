@@ -92,7 +92,7 @@ final class HistoryHttpRoutes {
                 .toList();
         json.put("recorded_since", history.sinceMillis())
                 .put("evicted_until", evictions.stream().map(Eviction::untilMillis).max(Long::compare).orElse(null))
-                .put("left_out", Math.max(0, found.size() - count));
+                .put("omitted", Math.max(0, found.size() - count));
         ArrayNode episodes = json.putArray("episodes");
         found.stream()
                 .sorted(Comparator.comparing(BlockingEpisode::ongoing)

@@ -206,7 +206,7 @@ final class QueueHttpRoutes {
                 .put("message_bytes_unacknowledged", queue.unsettledBytes())
                 .put("messages_ram", queue.residentMessages())
                 .put("memory", queue.residentBytes())
-                .put("messages_in_log_only", queue.readyMessages() - queue.residentMessages());
+                .put("messages_paged_out", queue.readyMessages() - queue.residentMessages());
         if (queue.oldestMillis() < 0) {
             json.putNull("oldest_message_age_ms");
         } else {

@@ -76,7 +76,7 @@ final class XaHttpRoutes {
         }
         String text = verb + " XA branch " + xid + " in vhost '" + host + "'";
         AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), text);
-        broker.recordEvent(BrokerEvent.Kind.ACT, host, xid.toString(), call.actor() + " " + text);
+        broker.recordEvent(BrokerEvent.Kind.ADMIN_ACTION, host, xid.toString(), call.actor() + " " + text);
         return ApiResponse.of(ApiJson.object().put("xid", xid.toString()));
     }
 

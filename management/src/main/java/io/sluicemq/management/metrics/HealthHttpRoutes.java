@@ -68,7 +68,7 @@ public final class HealthHttpRoutes {
             if (alarm.isEmpty()) {
                 causes.add(NotReadyReason.LOOPS_STUCK);
             } else if (alarm.get().isPresent() && causes.isEmpty()) {
-                causes.add(NotReadyReason.MEMORY_SHORTAGE);
+                causes.add(NotReadyReason.MEMORY_ALARM);
             }
         }
         return causes;

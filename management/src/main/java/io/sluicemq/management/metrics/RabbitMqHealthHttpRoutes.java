@@ -27,7 +27,7 @@ public final class RabbitMqHealthHttpRoutes {
 
     private static final String CHECKS = "/api/health/checks/";
 
-    private static final Set<NotReadyReason> ALARMS = Set.of(NotReadyReason.MEMORY_SHORTAGE, NotReadyReason.LOG_FULL);
+    private static final Set<NotReadyReason> ALARMS = Set.of(NotReadyReason.MEMORY_ALARM, NotReadyReason.LOG_FULL);
 
     private static final Map<String, Integer> DAYS = Map.of("days", 1, "weeks", 7, "months", 30, "years", 365);
 

@@ -277,8 +277,8 @@ function announceChanges(before, after) {
         return;
     }
     const wait = sample => sample.counters.parkedMessages > 0;
-    if (Boolean(after.shortage) !== Boolean(before.shortage)) {
-        announce(after.shortage ? 'Resource alarm: ' + after.shortage.reason : 'The resource alarm has cleared.');
+    if (Boolean(after.resource_alarm) !== Boolean(before.resource_alarm)) {
+        announce(after.resource_alarm ? 'Resource alarm: ' + after.resource_alarm.reason : 'The resource alarm has cleared.');
     } else if (wait(after) !== wait(before)) {
         announceThrottled(wait(after) ? 'Producers are blocked.' : 'Producers are no longer blocked.');
     }
@@ -428,7 +428,7 @@ function health() {
     if (!last) {
         return null;
     }
-    if (last.shortage) {
+    if (last.resource_alarm) {
         return chip('bad', 'resource alarm');
     }
     return last.counters.parkedMessages > 0 ? chip('warn', 'producers blocked') : chip('good', 'healthy');

@@ -41,7 +41,7 @@ export function state(word) {
 /** The state of a connection or channel, and the reason if it is blocked. */
 export const connectionState = each => [
     each.state === 'flow' ? chip('warn', 'flow-controlled') : each.state === 'blocked' ? chip('bad', 'blocked') : state(each.state),
-    each.waits_for && h('span', {class: 'muted'}, ' waiting for ' + each.waits_for),
+    each.blocked_by && h('span', {class: 'muted'}, ' waiting for ' + each.blocked_by),
 ];
 
 /** Descriptions of the address-full policies. */

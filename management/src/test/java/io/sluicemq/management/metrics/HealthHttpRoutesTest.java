@@ -105,7 +105,7 @@ class HealthHttpRoutesTest {
         assertThat(get("/health/live").status()).isEqualTo(200);
         ApiResponse ready = get("/health/ready");
         assertThat(ready.status()).isEqualTo(503);
-        assertThat(text(ready)).isEqualTo("{\"status\":\"not ready\",\"reasons\":[{\"reason\":\"memory-shortage\","
+        assertThat(text(ready)).isEqualTo("{\"status\":\"not ready\",\"reasons\":[{\"reason\":\"memory-alarm\","
                 + "\"text\":\"a memory alarm is active\"}]}");
     }
 

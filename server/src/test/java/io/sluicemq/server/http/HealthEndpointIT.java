@@ -114,7 +114,7 @@ class HealthEndpointIT {
             });
 
             HttpTestClient.Response low = readyUntil(http, 503);
-            assertThat(low.json().path("reasons").get(0).path("reason").asString()).isEqualTo("memory-shortage");
+            assertThat(low.json().path("reasons").get(0).path("reason").asString()).isEqualTo("memory-alarm");
             PrometheusScrape scrape = PrometheusScrape.of(http.get("/metrics").http().body());
             assertThat(scrape.value("sluicemq_resource_alarm")).isEqualTo(1);
             assertThat(scrape.value("sluicemq_resource_alarm_seconds_total")).isPositive();

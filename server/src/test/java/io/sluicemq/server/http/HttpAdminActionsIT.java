@@ -381,7 +381,7 @@ class HttpAdminActionsIT {
         assertThat(waiting.path("limit").asString()).isEqualTo("max-size-messages 1");
         JsonNode one = http.get("/api/connections").json().get(0);
         assertThat(one.path("state").asString()).isEqualTo("flow");
-        assertThat(one.path("waits_for").asString()).isEqualTo("capacity in 'small.q' (max-size-messages 1)");
+        assertThat(one.path("blocked_by").asString()).isEqualTo("capacity in 'small.q' (max-size-messages 1)");
         assertThat(http.get("/api/queues/%2F/small.q").json().path("state").asString()).isEqualTo("flow");
 
         assertThat(http.put("/api/address-settings/small.%23",

@@ -72,7 +72,7 @@ class HttpListingIT {
         assertThat(overview.path("queue_totals").path("messages_ready").asInt()).isEqualTo(3);
         assertThat(overview.path("queue_totals").path("messages_unacknowledged").asInt()).isEqualTo(1);
         assertThat(overview.path("message_stats").path("publish").asInt()).isEqualTo(4);
-        assertThat(overview.path("shortage").isNull()).isTrue();
+        assertThat(overview.path("resource_alarm").isNull()).isTrue();
         assertThat(overview.path("loops").size()).isEqualTo(2);
         assertThat(overview.path("listeners").get(1).path("protocol").asString()).isEqualTo("http");
     }
@@ -244,7 +244,7 @@ class HttpListingIT {
                 .path("items").get(0).path("address").asString()).isEqualTo("orders");
         JsonNode why = http.get("/api/why").json();
         assertThat(why.path("addresses")).isEmpty();
-        assertThat(why.path("shortage").isNull()).isTrue();
+        assertThat(why.path("resource_alarm").isNull()).isTrue();
         JsonNode opened = http.get("/api/events?kind=connection_opened").json().get(0);
         assertThat(opened.path("subject").asString()).contains("the lister");
         assertThat(http.get("/api/events?kind=storm").status()).isEqualTo(400);

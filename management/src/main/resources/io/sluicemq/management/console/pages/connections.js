@@ -7,7 +7,7 @@ import {showDialog, chip, detailList, filters, link, listOrder, listQuery, readO
 import {explainBlocking} from './why.js';
 
 const ORDER = {sort: 'name', reverse: false};
-const COLUMNS = 'name,vhost,user,protocol,product,state,waits_for,channels,consumers,recv_oct,send_oct,connected_at';
+const COLUMNS = 'name,vhost,user,protocol,product,state,blocked_by,channels,consumers,recv_oct,send_oct,connected_at';
 
 export const connections = {
     title: () => 'Connections',
@@ -45,18 +45,18 @@ export const connection = {
 
     async load({route}, signal) {
         const info = await api.get(api.path('connections', route.rest[0]), signal);
-        const why = info.waits_for ? await api.get('/api/why' + api.query({subject: info.name}), signal) : {addresses: []};
-        return {info, waitsFor: why.addresses.filter(each => each.waiting.some(producer => producer.connection === info.name))};
+        const why = info.blocked_by ? await api.get('/api/why' + api.query({subject: info.name}), signal) : {addresses: []};
+        return {info, blocking: why.addresses.filter(each => each.waiting.some(producer => producer.connection === info.name))};
     },
 
-    view({info, waitsFor}, context) {
+    view({info, blocking}, context) {
         return [
             title(['Connection ', h('span', {class: 'name'}, info.name)], connectionState({state: info.state})),
             h('div', {class: 'actions'}, context.canOperate
                 ? h('button', {type: 'button', class: 'danger', onclick: () => close(info, context)}, 'Close connection…')
                 : readOnlyHint()),
-            info.waits_for && waitsFor.length === 0 && h('p', {class: 'banner warn'}, 'Blocked, waiting for ' + info.waits_for + '.'),
-            waitsFor.length > 0 && panel('Blocked by', waitsFor.map(explainBlocking)),
+            info.blocked_by && blocking.length === 0 && h('p', {class: 'banner warn'}, 'Blocked, waiting for ' + info.blocked_by + '.'),
+            blocking.length > 0 && panel('Blocked by', blocking.map(explainBlocking)),
             panel('Details', detailList([
                 ['User', info.user],
                 ['Virtual host', info.vhost],

@@ -44,7 +44,7 @@ const gaps = past => [
     past.recorded_since > past.from && 'The broker started or became the leader at ' + f.dateTime(past.recorded_since)
         + '; earlier episodes are only in the log.',
     past.evicted_until && 'The history reached its memory limit; some episodes up to ' + f.dateTime(past.evicted_until) + ' were evicted.',
-    past.left_out > 0 && 'Omitted ' + f.plural(past.left_out, 'shorter episode') + '; name an address or shorten the period.',
+    past.omitted > 0 && 'Omitted ' + f.plural(past.omitted, 'shorter episode') + '; name an address or shorten the period.',
     past.cluster && 'Only this node’s cluster episodes are available: ' + past.cluster + '.',
 ].filter(Boolean);
 

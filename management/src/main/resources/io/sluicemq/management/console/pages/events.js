@@ -14,9 +14,9 @@ const KINDS = {
     connection_forced: 'connection force-closed',
     slow_consumer: 'slow consumer',
     limit_reached: 'limit reached',
-    shortage: 'resource alarm',
+    resource_alarm: 'resource alarm',
     reloaded: 'configuration',
-    act: 'operator action',
+    admin_action: 'operator action',
 };
 
 export const eventTable = rows => table({

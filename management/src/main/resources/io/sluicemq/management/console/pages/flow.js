@@ -35,7 +35,7 @@ export const flow = {
         const blocking = data.waiting.filter(each => each.waiting.length > 0);
         return [
             title(focused ? ['Flow map of ' + kind + ' ', h('span', {class: 'name'}, exchangeName(name === 'amq.default' ? '' : name))] : 'Flow map',
-                data.shortage ? chip('bad', 'resource alarm') : blocking.length > 0
+                data.resource_alarm ? chip('bad', 'resource alarm') : blocking.length > 0
                     ? chip('bad', f.blockedProducers(blocking.reduce((sum, each) => sum + each.waiting.length, 0)))
                     : chip('good', 'no blocked producers'),
                 data.links.some(each => each.blocked) && chip('bad', f.plural(data.links.filter(each => each.blocked).length, 'blocked link')),
@@ -45,9 +45,9 @@ export const flow = {
                 h('label', null, h('span', null, 'Virtual host'), h('select', {
                     name: 'vhost', value: params.get('vhost') || '', onchange: event => setParams({vhost: event.target.value}),
                 }, h('option', {value: ''}, 'all'), hosts.map(each => h('option', {value: each, key: each}, each))))),
-            (blocking.length > 0 || data.shortage) && panel('Blocked producers',
-                data.shortage && h('p', null, chip('bad', data.shortage.blocked + ' blocked'), ' ' + data.shortage.reason + ', for '
-                    + f.duration(data.shortage.since_ms) + '.'),
+            (blocking.length > 0 || data.resource_alarm) && panel('Blocked producers',
+                data.resource_alarm && h('p', null, chip('bad', data.resource_alarm.blocked + ' blocked'), ' ' + data.resource_alarm.reason + ', for '
+                    + f.duration(data.resource_alarm.since_ms) + '.'),
                 blocking.slice(0, 6).map(explainBlocking),
                 blocking.length > 6 && h('p', null, h('a', {href: '#/addresses?sort=waiting_producers&reverse=true'},
                     f.plural(blocking.length - 6, 'address', 'addresses') + ' more'))),
@@ -376,8 +376,8 @@ const key = () => h('ul', {class: 'key', 'aria-hidden': 'true'},
     h('li', null, 'no rate: idle, not yet sampled, or a binding (not measured)'),
     h('li', null, '≈ estimated rate of an auto-ack consumer'));
 
-function rest({rest: others, left_out: leftOut}) {
-    const detail = [[leftOut.producers, 'producer'], [leftOut.consumers, 'consumer']].filter(([count]) => count > 0)
+function rest({rest: others, omitted}) {
+    const detail = [[omitted.producers, 'producer'], [omitted.consumers, 'consumer']].filter(([count]) => count > 0)
         .map(([count, noun]) => f.plural(count, noun));
     const clientsNote = detail.length > 0 && 'Clients not shown: ' + detail.join(' and ') + '. ';
     if (others.queues === 0) {

@@ -13,7 +13,7 @@ export const isLinkConsumer = ({consumer_tag: tag, queue}, links) => links.some(
     && each.queue === queue.name && (tag === 'link ' + each.name || tag.startsWith('link ' + each.name + ' from ')));
 
 /** Returns null if there are no links. */
-export function linksPanel({links, links_left_out: leftOut}) {
+export function linksPanel({links, links_omitted: omitted}) {
     return links.length === 0 ? null : panel('Links to other brokers', table({
         caption: 'Links by queue', rows: links, key: each => linkId(each) + each.queue, empty: 'No links.',
         columns: [
@@ -26,5 +26,5 @@ export function linksPanel({links, links_left_out: leftOut}) {
             {name: 'In doubt', number: true, cell: each => f.count(each.in_doubt)},
             {name: 'Cause', cell: each => h('span', {class: 'text'}, each.reasons.join(' → '))},
         ],
-    }), leftOut > 0 && h('p', {class: 'muted'}, 'And ' + f.plural(leftOut, 'link') + ' more; run ', h('code', null, 'sluicemq get links')));
+    }), omitted > 0 && h('p', {class: 'muted'}, 'And ' + f.plural(omitted, 'link') + ' more; run ', h('code', null, 'sluicemq get links')));
 }

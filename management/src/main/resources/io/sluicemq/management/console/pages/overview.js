@@ -76,7 +76,7 @@ function health(last) {
     const row = (good, yes, no, href) => h('li', null, good ? chip('good', yes)
         : [chip('warn', no), href && [' ', h('a', {href}, 'details')]]);
     return h('ul', {class: 'plain-list'},
-        row(!last.shortage, 'No memory or disk alarm', last.shortage && 'Resource alarm: ' + last.shortage.reason),
+        row(!last.resource_alarm, 'No memory or disk alarm', last.resource_alarm && 'Resource alarm: ' + last.resource_alarm.reason),
         row(counters.parkedMessages === 0, 'No blocked messages',
             f.plural(counters.parkedMessages, 'message') + ' (' + f.bytes(counters.parkedBytes) + ') blocked',
             '#/addresses?sort=waiting_producers&reverse=true'),

@@ -84,17 +84,17 @@ export function explainBlocking(address) {
 export function blockedPanel(why, overview) {
     const blocking = why.addresses.filter(each => each.waiting.length > 0);
     const shown = [...blocking, ...why.addresses.filter(each => each.waiting.length === 0)];
-    const shortage = why.shortage || overview?.shortage;
-    if (shown.length === 0 && !shortage && !why.cluster) {
+    const alarm = why.resource_alarm || overview?.resource_alarm;
+    if (shown.length === 0 && !alarm && !why.cluster) {
         return null;
     }
     return panel('Blocked producers',
         why.cluster && h('p', null, h('a', {href: link('cluster')}, 'Cluster'), ': ' + why.cluster + '.'),
-        shortage && h('p', null, chip('bad', shortage.blocked + ' blocked'), ' ' + shortage.reason
-            + (why.shortage ? ', for ' + f.duration(why.shortage.since_ms) : '') + '.'),
-        why.shortage?.holders.length > 0 && h('ul', null, why.shortage.holders.map((each, index) =>
+        alarm && h('p', null, chip('bad', alarm.blocked + ' blocked'), ' ' + alarm.reason
+            + (why.resource_alarm ? ', for ' + f.duration(why.resource_alarm.since_ms) : '') + '.'),
+        why.resource_alarm?.holders.length > 0 && h('ul', null, why.resource_alarm.holders.map((each, index) =>
             h('li', {key: 'holder ' + index}, 'Held by ' + each.description + '.'))),
         shown.slice(0, MAX_ITEMS).map(explainBlocking),
-        shown.length + why.left_out > MAX_ITEMS && h('p', null, h('a', {href: '#/addresses?sort=waiting_producers&reverse=true'},
-            f.plural(shown.length + why.left_out - MAX_ITEMS, 'address', 'addresses') + ' more')));
+        shown.length + why.omitted > MAX_ITEMS && h('p', null, h('a', {href: '#/addresses?sort=waiting_producers&reverse=true'},
+            f.plural(shown.length + why.omitted - MAX_ITEMS, 'address', 'addresses') + ' more')));
 }

@@ -300,7 +300,7 @@ class JmsFullAddressTest {
             sending.shouldFinish();
         }
         AddressState state = lab.address(queue.getQueueName());
-        assertThat(state.highestBytes()).isBetween(limit / 2, limit);
+        assertThat(state.peakBytes()).isBetween(limit / 2, limit);
         assertThat(state.usedBytes()).isLessThan(limit);
     }
 

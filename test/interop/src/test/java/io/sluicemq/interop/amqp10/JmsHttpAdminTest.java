@@ -89,7 +89,7 @@ class JmsHttpAdminTest {
                 }
             });
             await().untilAsserted(() -> assertThat(ask(broker, "GET", "/api/connections", ""))
-                    .contains("\"state\":\"flow\"", "\"waits_for\":\"credit for 'full'\""));
+                    .contains("\"state\":\"flow\"", "\"blocked_by\":\"credit for 'full'\""));
             assertThat(ask(broker, "GET", "/api/why", "")).contains("\"address\":\"full\"", "\"position\":1");
             String name = ask(broker, "GET", "/api/connections?columns=name", "").split("\"")[3];
             ask(broker, "DELETE", "/api/connections/"

@@ -97,7 +97,7 @@ class ProducerCreditsTest extends CoreTestBase {
     }
 
     private void assertWithinLimit() {
-        assertThat(address(NAME).highestBytes()).isBetween(1L, (long) LIMIT_BYTES);
+        assertThat(address(NAME).peakBytes()).isBetween(1L, (long) LIMIT_BYTES);
     }
 
     @ParameterizedTest

@@ -229,7 +229,7 @@ class AddressFullPolicyInteropTest {
                 () -> lab.counters().readyMessages() + lab.counters().parkedMessages() == sender.sent()
                         && sender.sent() == 200);
         AddressState state = lab.address(queue);
-        assertThat(state.highestBytes()).isBetween(80_000L, 100_000L);
+        assertThat(state.peakBytes()).isBetween(80_000L, 100_000L);
         assertThat(state.waiting()).extracting(AddressState.BlockedProducer::limit)
                 .containsExactly("page-limit-bytes 100000");
         List<Integer> numbers = lab.consume(queue).next(200 - (int) lab.counters().parkedMessages()).stream()

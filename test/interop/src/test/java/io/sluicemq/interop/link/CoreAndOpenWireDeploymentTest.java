@@ -94,7 +94,7 @@ class CoreAndOpenWireDeploymentTest extends LinkedBrokers {
         blocked.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
 
         assertThat(connections).contains("\"protocol\":\"" + protocol + "\"", "\"state\":\"flow\"",
-                "\"waits_for\":\"capacity in 'orders' (max-size-messages 1)\"");
+                "\"blocked_by\":\"capacity in 'orders' (max-size-messages 1)\"");
         assertThat(metrics.lines()).contains(
                 "sluicemq_connections{protocol=\"" + protocol + "\"} 2.0",
                 "sluicemq_consumers{protocol=\"" + protocol + "\"} 1.0",

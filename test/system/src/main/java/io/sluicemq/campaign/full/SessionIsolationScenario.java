@@ -68,7 +68,7 @@ final class SessionIsolationScenario {
             double rate = rates.measure(taken);
             if (withFull) {
                 AddressState state = broker.address("full");
-                peakBytes = Math.max(peakBytes, state.highestBytes());
+                peakBytes = Math.max(peakBytes, state.peakBytes());
                 peakParked = Math.max(peakParked, broker.counters().parkedMessages());
             }
             return rate;

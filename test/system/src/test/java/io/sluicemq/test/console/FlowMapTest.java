@@ -112,7 +112,7 @@ class FlowMapTest {
         JsonNode waiting = flow.path("waiting").get(0);
         assertThat(waiting.path("address").asString()).isEqualTo("full");
         assertThat(waiting.path("waiting").get(0).path("limit").asString()).isEqualTo("max-size-messages 3");
-        assertThat(flow.path("shortage").isNull()).isTrue();
+        assertThat(flow.path("resource_alarm").isNull()).isTrue();
     }
 
     @Test

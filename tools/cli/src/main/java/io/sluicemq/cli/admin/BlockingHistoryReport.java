@@ -73,8 +73,8 @@ final class BlockingHistoryReport {
         if (restarted) {
             lines.add("The broker started or became the leader at that time; earlier episodes are only in the log.");
         }
-        if (history.path("left_out").asInt() > 0) {
-            lines.add("Omitted " + UnitFormat.count(history.path("left_out").asInt(), "shorter episode")
+        if (history.path("omitted").asInt() > 0) {
+            lines.add("Omitted " + UnitFormat.count(history.path("omitted").asInt(), "shorter episode")
                     + "; name an address or shorten the period.");
         }
         if (history.hasNonNull("evicted_until")) {

@@ -28,7 +28,7 @@ final class BridgeReport {
                 }
             }
         });
-        int omitted = why.path("links_left_out").asInt(0);
+        int omitted = why.path("links_omitted").asInt(0);
         if (omitted > 0) {
             lines.add("… and " + UnitFormat.count(omitted, "more link") + "; see 'sluicemq get links'");
         }

@@ -1,5 +1,6 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
@@ -45,9 +46,8 @@ import tools.jackson.databind.node.ArrayNode;
         })
 public final class ListResourcesCommand implements Callable<Integer> {
 
-    private static final List<String> EVENTS = List.of(
-            "connection_opened", "connection_closed", "connection_forced", "slow_consumer", "limit_reached", "shortage",
-            "reloaded", "act");
+    private static final List<String> EVENTS =
+            Stream.of(BrokerEvent.Kind.values()).map(kind -> kind.name().toLowerCase(Locale.ROOT)).toList();
     private static final String EXPECTED = "expected one of ";
 
     private static final Map<String, String> SORT_ALIASES = Map.of(

@@ -56,7 +56,7 @@ final class ResourceDescription {
         out.field("Dead letters", CellFormat.text("messages_dlx"), queue);
         out.field("In memory", json -> json.path("messages_ram").asLong() + ", "
                 + CellFormat.bytes("memory").apply(json), queue);
-        out.field("Paged out", CellFormat.text("messages_in_log_only"), queue);
+        out.field("Paged out", CellFormat.text("messages_paged_out"), queue);
         out.field("Oldest", CellFormat.millis("oldest_message_age_ms"), queue);
         out.field("Enqueued", CellFormat.text("enqueued_messages"), queue);
         out.field("Removed", CellFormat.text("removed_messages"), queue);
@@ -101,7 +101,7 @@ final class ResourceDescription {
         out.field("Product", CellFormat.text("product"), connection);
         out.field("Client ID", CellFormat.text("container_id"), connection);
         out.field("State", CellFormat.text("state"), connection);
-        out.field("Blocked by", CellFormat.text("waits_for"), connection);
+        out.field("Blocked by", CellFormat.text("blocked_by"), connection);
         out.field("Connected at", CellFormat.time("connected_at"), connection);
         out.field("Received", CellFormat.bytes("recv_oct"), connection);
         out.field("Sent", CellFormat.bytes("send_oct"), connection);
@@ -122,7 +122,7 @@ final class ResourceDescription {
         out.table(ResourceKind.CONSUMERS, consumers);
         JsonNode why = out.fetch(api, "why", HttpApiClient.path("why"), Map.of("subject", full));
         out.section("Flow control");
-        if (why.path("addresses").isEmpty() && why.path("shortage").isNull()) {
+        if (why.path("addresses").isEmpty() && why.path("resource_alarm").isNull()) {
             out.lines.add("  not blocked");
         } else {
             BlockedProducerReport.lines(AddressReport.fromJson(why), full).forEach(line -> out.lines.add("  " + line));

@@ -84,7 +84,7 @@ enum ResourceKind {
             text("STATE", CellFormat.text("state"));
             number("CHANNELS", CellFormat.text("channels"));
             number("CONSUMERS", CellFormat.text("consumers"));
-            text("BLOCKED BY", CellFormat.text("waits_for"));
+            text("BLOCKED BY", CellFormat.text("blocked_by"));
             wideText("PRODUCT", CellFormat.text("product"));
             wideText("ID", CellFormat.text("container_id"));
             wideNumber("RECEIVED", CellFormat.bytes("recv_oct"));
@@ -113,7 +113,7 @@ enum ResourceKind {
             number("UNACKED", CellFormat.text("messages_unacknowledged"));
             number("UNCONFIRMED", CellFormat.text("messages_unconfirmed"));
             number("PREFETCH", CellFormat.text("prefetch_count"));
-            text("BLOCKED BY", CellFormat.text("waits_for"));
+            text("BLOCKED BY", CellFormat.text("blocked_by"));
             wideText("CONFIRMS", CellFormat.flag("confirm"));
             wideText("TRANSACTIONAL", CellFormat.flag("transactional"));
             wideNumber("PARKED", CellFormat.bytes("parked_bytes"));
@@ -169,7 +169,7 @@ enum ResourceKind {
             number("BLOCKED", json -> Integer.toString(json.path("waiting").size()));
             number("DROPPED", CellFormat.text("dropped_messages"));
             number("REJECTED", CellFormat.text("refused_messages"));
-            wideNumber("PEAK", CellFormat.bytes("highest_bytes"));
+            wideNumber("PEAK", CellFormat.bytes("peak_bytes"));
             wideNumber("CREDIT", CellFormat.bytes("credit_bytes"));
             wideNumber("MEMORY LIMIT",
                     json -> isPaging(json) ? CellFormat.bytes("limits.max_size_bytes").apply(json) : "-");

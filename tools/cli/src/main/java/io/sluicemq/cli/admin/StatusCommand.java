@@ -68,7 +68,7 @@ public final class StatusCommand implements Callable<Integer> {
     }
 
     private static void addProblems(JsonNode overview, List<String> problems) {
-        JsonNode alarm = overview.path("shortage");
+        JsonNode alarm = overview.path("resource_alarm");
         if (alarm.isObject()) {
             String blocked = alarm.path("blocked").asString(ResourceAlarmView.ALL_PRODUCERS);
             problems.add("resource alarm: " + blocked + " blocked for "

@@ -74,7 +74,7 @@ final class TopCommandView {
                 + (ofQueues ? "queues" : "connections") + " by " + by + "  "
                 + UnitFormat.count(overview.path("object_totals").path("queues").asLong(), "queue") + ", "
                 + UnitFormat.count(overview.path("object_totals").path("connections").asLong(), "connection"));
-        JsonNode alarm = overview.path("shortage");
+        JsonNode alarm = overview.path("resource_alarm");
         lines.add("in " + CellFormat.rate("message_stats.publish_details.rate").apply(overview) + "/s, out "
                 + CellFormat.rate("message_stats.deliver_get_details.rate").apply(overview) + "/s, ready "
                 + CellFormat.text("queue_totals.messages_ready").apply(overview) + ", memory "
@@ -135,12 +135,12 @@ final class TopCommandView {
                 cell(Column.number("CHANNELS"), CellFormat.text("channels")),
                 cell(Column.number("CONSUMERS"), CellFormat.text("consumers")),
                 cell(Column.text("STATE"), CellFormat.text("state")),
-                cell(Column.text("BLOCKED BY"), CellFormat.text("waits_for"))));
+                cell(Column.text("BLOCKED BY"), CellFormat.text("blocked_by"))));
     }
 
     /** Fetches all connections, or the top 500 by received bytes if there are too many for one response. */
     private static List<JsonNode> all(HttpApiClient api) {
-        String columns = "name,user,protocol,state,waits_for,channels,consumers,recv_oct,send_oct";
+        String columns = "name,user,protocol,state,blocked_by,channels,consumers,recv_oct,send_oct";
         try {
             return ResourceKind.list(api.get(HttpApiClient.path("connections"), Map.of("columns", columns)));
         } catch (RequestFailedException e) {

@@ -143,13 +143,13 @@ class AdminCommandsIT {
         assertThat(run(new WhyBlockedCommand())).isZero();
         assertThat(run(new WhyBlockedCommand(), "orders")).isZero();
 
-        String shortage =
+        String alarmLine =
                 "Resource alarm: all producers blocked for 4.2 s: messages take more memory than the budget of"
                         + " 19 MiB";
         assertThat(out.toString().lines()).containsExactly(
-                shortage,
+                alarmLine,
                 "No address is full.",
-                shortage,
+                alarmLine,
                 "No address or blocked connection matches 'orders'.");
     }
 
@@ -220,7 +220,7 @@ class AdminCommandsIT {
         JsonNode printed = JSON.readTree(out.toString());
         assertThat(printed.get("addresses").get(0).get("used_bytes").asInt()).isEqualTo(5);
         assertThat(printed.get("addresses").get(0).get("limits").get("policy").asString()).isEqualTo("page");
-        assertThat(printed.get("left_out").asInt()).isZero();
+        assertThat(printed.get("omitted").asInt()).isZero();
     }
 
     @Test

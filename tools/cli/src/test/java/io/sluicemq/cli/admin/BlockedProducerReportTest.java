@@ -34,7 +34,7 @@ class BlockedProducerReportTest {
     @Test
     void shouldListEpisodesOldestFirstAndNameTheGaps() {
         JsonNode history = new JsonMapper().readTree("""
-                {"from": 0, "recorded_since": 60000, "evicted_until": 120000, "left_out": 2, "episodes": [
+                {"from": 0, "recorded_since": 60000, "evicted_until": 120000, "omitted": 2, "episodes": [
                   {"vhost": "", "kind": "alarm", "name": "disk", "queue": "", "peer": "", "start": 7200000, "end": null,
                    "blocks": 1, "blocked_ms": 4200, "reason": "full", "producers": [], "causes": []},
                   {"vhost": "/", "kind": "queue", "name": "q\\u001b", "queue": "", "peer": "", "start": 3600000,

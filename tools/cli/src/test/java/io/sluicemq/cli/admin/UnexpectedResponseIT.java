@@ -79,7 +79,7 @@ class UnexpectedResponseIT {
     void shouldReportUnhealthyBroker() {
         responses.add("{\"status\": \"not ready\", \"reasons\": [{\"reason\": \"log-full\", \"text\": \"no room\"}]}");
         responses.add("""
-                {"product_version": "1", "shortage": {"reason": "the disk is full", "sinceMillis": 4200},
+                {"product_version": "1", "resource_alarm": {"reason": "the disk is full", "sinceMillis": 4200},
                  "loops": [{"index": 1, "lagNanos": 3000000000}],
                  "counters": {"parkedMessages": 3, "slowConsumers": 1, "failedChecks": 1}}
                 """);
@@ -150,7 +150,7 @@ class UnexpectedResponseIT {
         server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.setExecutor(Executors.newVirtualThreadPerTaskExecutor());
         server.createContext("/api/why", exchange -> respond(exchange, 200, """
-                {"shortage": null, "addresses": [
+                {"resource_alarm": null, "addresses": [
                   {"vhost": "/", "address": "orders", "kind": "queue", "used_bytes": 900, "used_messages": 20,
                    "limits": {"max_size_bytes": null, "max_messages": 20, "policy": "block"},
                    "waiting": [{"connection": "HTTP", "producer": "p", "limit": "max-size-messages 20", "waiting_ms": 9}]}]}
