@@ -95,7 +95,7 @@ public final class BrokerEngine implements BridgeBroker {
             BrokerConfig config, List<? extends Loop> loops, RecoveredBrokerState store,
             Consumer<JournalState> stateListener) {
         MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), loops.get(0));
-        DuplicateIdStore duplicateIds = new DuplicateIdStore(config.memoryBudgetBytes());
+        DuplicateIdStore duplicateIds = new DuplicateIdStore(memory.limits().duplicateIdCacheBytes());
         this.secret = store == null ? UUID.randomUUID() : store.journal().id();
         this.brokerId = brokerId(secret);
         this.contexts = new LoopContext[loops.size()];

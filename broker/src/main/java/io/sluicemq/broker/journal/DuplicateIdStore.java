@@ -18,14 +18,11 @@ public final class DuplicateIdStore {
     /** The default {@code maxAuditDepth} of ActiveMQ. */
     private static final int IDS_PER_PRODUCER = 2_048;
 
-    private static final long MAX_CACHE_BYTES = 16 << 20;
-    private static final int MESSAGE_MEMORY_DIVISOR = 8;
-
     private final RecentIdCache<DuplicateId> applicationIds;
     private final RecentIdCache<DuplicateId> sequences;
 
-    public DuplicateIdStore(long messageMemoryBytes) {
-        long bytes = Math.min(MAX_CACHE_BYTES, messageMemoryBytes / MESSAGE_MEMORY_DIVISOR);
+    /** @param bytes the size of each of the two caches */
+    public DuplicateIdStore(long bytes) {
         applicationIds = new RecentIdCache<>(DuplicateId::scope, IDS_PER_ADDRESS, bytes);
         sequences = new RecentIdCache<>(DuplicateId::scope, IDS_PER_PRODUCER, bytes);
     }

@@ -12,8 +12,6 @@ import java.util.ArrayDeque;
 @LoopOwned
 public final class JournalReadLimiter {
 
-    private static final int BUDGET_DIVISOR = 8;
-
     private record PendingRead(long bytes, Runnable start) {}
 
     private final LoopMemoryTracker memory;
@@ -38,7 +36,7 @@ public final class JournalReadLimiter {
     }
 
     private void startReads() {
-        long maxBytes = memory.budget().bytesPerLoop() / BUDGET_DIVISOR;
+        long maxBytes = memory.budget().perLoop(memory.budget().limits().journalReadBytes());
         while (!waiting.isEmpty() && (reservedBytes == 0 || reservedBytes + waiting.peek().bytes <= maxBytes)) {
             PendingRead next = waiting.poll();
             reservedBytes += next.bytes;

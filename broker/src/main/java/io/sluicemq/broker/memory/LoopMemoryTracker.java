@@ -141,14 +141,14 @@ public final class LoopMemoryTracker {
         return Math.min(residentShareBytes(), holders.maxResidentBytes());
     }
 
-    /** All queues together use at most a quarter of the budget. */
     private long residentShareBytes() {
-        return Math.min(budget.bytesPerLoop() / 4 / Math.max(1, queues.size()), MAX_RESIDENT_BYTES);
+        long share = budget.perLoop(budget.limits().residentBytes()) / Math.max(1, queues.size());
+        return Math.min(share, MAX_RESIDENT_BYTES);
     }
 
-    /** The bytes that each of this loop's sessions may buffer outside queues; in total an eighth of the budget. */
+    /** The bytes that each of this loop's sessions may buffer outside queues. */
     public long fairShareBytes(int sessions, boolean blockedByAlarm) {
-        long share = budget.bytesPerLoop() / 8 / Math.max(1, sessions);
+        long share = budget.perLoop(budget.limits().bufferedInputBytes()) / Math.max(1, sessions);
         return Math.max(MIN_SHARE_BYTES, blockedByAlarm ? holders.scaleToReserve(share) : share);
     }
 }

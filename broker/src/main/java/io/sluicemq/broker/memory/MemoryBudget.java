@@ -1,5 +1,6 @@
 package io.sluicemq.broker.memory;
 
+import static io.sluicemq.broker.memory.MessageMemoryLimits.ALARM_PERCENT;
 import io.sluicemq.api.producer.ProducerOperations.Reservation;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.LogEvent;
@@ -21,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * Tracks broker-wide message memory against the budget. Owned by the first loop; the others report their changes, so
  * the total lags by at most 64 KiB per loop.
  *
- * <p>Loops are notified at half the budget and at {@value #ALARM_PERCENT}%, where queues page out. The alarm is raised
+ * <p>Loops are notified at half the budget and at {@value MessageMemoryLimits#ALARM_PERCENT}%, where queues page out. The alarm is raised
  * at the same threshold, but excludes {@linkplain #LARGE_BYTES large} messages (up to half the budget): one message may
  * exceed the whole budget, and must not block everyone until it is consumed. Consumers, acknowledgements and
  * declarations are never blocked. Invariant: while producers are blocked, queues page out.
@@ -46,16 +47,14 @@ public final class MemoryBudget {
     /** Loops learn the free part of the reserve in this many steps. */
     static final int RESERVE_STEPS = 32;
 
-    private static final int ALARM_PERCENT = 80;
     private static final int LOG_SECONDS = 10;
 
     private final ConcurrentCounter transactionBytes = new ConcurrentCounter();
     private final ConcurrentCounter unpageableTransactionBytes = new ConcurrentCounter();
     private final LogRateLimiter diskLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(LOG_SECONDS));
+    private final MessageMemoryLimits limits;
     private final long budgetBytes;
     private final Quota xaMemory = new Quota();
-    private final long alarmBytes;
-    private final long resumeBytes;
     private final Loop home;
     private final List<LoopMemoryTracker> loops = new ArrayList<>();
     private final ArrayDeque<MemoryReservation> waiting = new ArrayDeque<>();
@@ -81,11 +80,10 @@ public final class MemoryBudget {
 
     public MemoryBudget(long budgetBytes, Loop home) {
         this.budgetBytes = budgetBytes;
-        xaMemory.limit(budgetBytes / 4);
-        this.alarmBytes = budgetBytes / 100 * ALARM_PERCENT;
-        this.resumeBytes = alarmBytes - alarmBytes / 10;
+        this.limits = new MessageMemoryLimits(budgetBytes);
+        xaMemory.limit(limits.xaBytes());
         this.home = home;
-        this.unackedEntries = new UnackedEntryBudget(budgetBytes);
+        this.unackedEntries = new UnackedEntryBudget(limits.unackedEntryBytes());
     }
 
     /** Registers a loop and a live view of its queues. Call before the broker starts. */
@@ -107,15 +105,16 @@ public final class MemoryBudget {
     }
 
     boolean isExceededByLargeMessages() {
-        return low && largeBytes > budgetBytes / 2;
+        return low && largeBytes > limits.overshootBytes();
     }
 
     boolean delaysPublishers() {
         return blocking || low && !waiting.isEmpty();
     }
 
-    long bytesPerLoop() {
-        return budgetBytes / loops.size();
+    /** Returns one loop's part of a broker-wide share. */
+    long perLoop(long bytes) {
+        return bytes / loops.size();
     }
 
     /** Returns {@code bytes} if that size counts as large, otherwise 0. */
@@ -131,7 +130,7 @@ public final class MemoryBudget {
     private void add(long delta, long largeDelta) {
         usedBytes += delta;
         largeBytes += largeDelta;
-        if (tight != usedBytes > budgetBytes / 2) {
+        if (tight != usedBytes > limits.tightBytes()) {
             tight = !tight;
             boolean now = tight;
             for (LoopMemoryTracker memory : loops) {
@@ -141,9 +140,9 @@ public final class MemoryBudget {
         boolean wasLow = low;
         boolean wasBlocking = blocking;
         int previousSteps = freeSteps;
-        low = usedBytes > (wasLow ? resumeBytes : alarmBytes);
-        long countedBytes = usedBytes - Math.min(largeBytes, budgetBytes / 2);
-        blocking = countedBytes > (wasBlocking ? resumeBytes : alarmBytes);
+        low = usedBytes > (wasLow ? limits.resumeBytes() : limits.alarmBytes());
+        long countedBytes = usedBytes - Math.min(largeBytes, limits.overshootBytes());
+        blocking = countedBytes > (wasBlocking ? limits.resumeBytes() : limits.alarmBytes());
         freeSteps = blocking ? freeSteps(budgetBytes - countedBytes) : RESERVE_STEPS;
         if (wasLow || low) {
             unsent.startReads();
@@ -168,7 +167,8 @@ public final class MemoryBudget {
     }
 
     private int freeSteps(long freeBytes) {
-        int steps = Math.clamp(Math.ceilDiv(freeBytes * RESERVE_STEPS, budgetBytes - alarmBytes), 0, RESERVE_STEPS);
+        long reserveBytes = budgetBytes - limits.alarmBytes();
+        int steps = Math.clamp(Math.ceilDiv(freeBytes * RESERVE_STEPS, reserveBytes), 0, RESERVE_STEPS);
         return freeSteps == 0 && steps == 1 ? 0 : steps; // hysteresis
     }
 
@@ -273,18 +273,19 @@ public final class MemoryBudget {
 
     /** Whether a journal read must wait for incoming messages. A slow publisher does not delay smaller reads. */
     boolean delaysRead(long bytes) {
-        return reservedBytes > 0 && bytes > budgetBytes / 8 && exceedsOvershoot(bytes);
+        return reservedBytes > 0 && bytes > limits.journalReadBytes() && exceedsOvershoot(bytes);
     }
 
     private boolean exceedsOvershoot(long bytes) {
-        return usedBytes + reservedBytes + unsent.hugeReadBytes() + bytes - budgetBytes / 2 > budgetBytes;
+        return usedBytes + reservedBytes + unsent.hugeReadBytes() + bytes > limits.maxUsedBytes();
     }
 
     /** Grants up to half the budget in total (the free part of it while memory is low), or a single larger reservation. */
     void grantNext() {
         while (usedBytes <= budgetBytes && !waiting.isEmpty()) {
             MemoryReservation next = waiting.peek();
-            if (reservedBytes > 0 && reservedBytes + next.bytes() > (low ? budgetBytes - usedBytes : budgetBytes / 2)) {
+            long maxReservedBytes = low ? budgetBytes - usedBytes : limits.overshootBytes();
+            if (reservedBytes > 0 && reservedBytes + next.bytes() > maxReservedBytes) {
                 return;
             }
             boolean willShrink = unsent.hugeReadBytes() > 0 || isExceededByLargeMessages();
@@ -322,6 +323,10 @@ public final class MemoryBudget {
     /** The memory of all uncommitted messages. Any loop may update it. */
     public ConcurrentCounter transactionBytes() {
         return transactionBytes;
+    }
+
+    public MessageMemoryLimits limits() {
+        return limits;
     }
 
     public long budgetBytes() {

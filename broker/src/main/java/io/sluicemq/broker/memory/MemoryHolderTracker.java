@@ -23,7 +23,6 @@ import java.util.function.Consumer;
 @LoopOwned
 public final class MemoryHolderTracker {
 
-    private static final int MAX_SHARE_DIVISOR = 16;
     private static final long MIN_SHARE_BYTES = 1024;
     private static final long MIN_TRANSACTION_SHARE_BYTES = 32L << 10;
     private static final long SCAN_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
@@ -157,13 +156,14 @@ public final class MemoryHolderTracker {
     /** The memory that one queue may hold during an alarm. */
     private long shareBytes() {
         long share = Math.min(
-                budget.budgetBytes() / MAX_SHARE_DIVISOR, budget.bytesPerLoop() / 2 / Math.max(1, queues.size()));
+                budget.limits().holderShareBytes(),
+                budget.perLoop(budget.limits().queueShareBytes()) / Math.max(1, queues.size()));
         return Math.max(MIN_SHARE_BYTES, scaleToReserve(share));
     }
 
     /** The memory that one session's transactions may hold during an alarm. */
     public long transactionShareBytes() {
-        return Math.max(MIN_TRANSACTION_SHARE_BYTES, scaleToReserve(budget.budgetBytes() / MAX_SHARE_DIVISOR));
+        return Math.max(MIN_TRANSACTION_SHARE_BYTES, scaleToReserve(budget.limits().holderShareBytes()));
     }
 
     long scaleToReserve(long bytes) {

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Shares half of the message memory among the {@link UnackedAllowance}s of all loops. An allowance may grow to twice
+ * Shares a part of message memory among the {@link UnackedAllowance}s of all loops. An allowance may grow to twice
  * the unreserved remainder, so the largest ones stop first and some memory always remains for the others. Loops that
  * reserve at the same time may each exceed that by one block.
  */
@@ -21,8 +21,8 @@ final class UnackedEntryBudget {
     private final ConcurrentCounter totalBytes = new ConcurrentCounter();
     private final List<LoopPool> pools = new ArrayList<>();
 
-    UnackedEntryBudget(long messageMemoryBytes) {
-        this.maxBytes = messageMemoryBytes / 2;
+    UnackedEntryBudget(long maxBytes) {
+        this.maxBytes = maxBytes;
     }
 
     /** Call before the broker starts. */

@@ -83,8 +83,8 @@ public final class UnsentMessageBudget {
         this.memory = memory;
         this.counters = counters;
         this.home = memory.loop;
-        this.moderate = new SizeClass(memory.budget().budgetBytes() / 2);
-        this.huge = new SizeClass(memory.budget().budgetBytes() / 4 * 3);
+        this.moderate = new SizeClass(memory.budget().limits().unsentModerateBytes());
+        this.huge = new SizeClass(memory.budget().limits().unsentHugeBytes());
     }
 
     private SizeClass sizeClass(long bytes) {

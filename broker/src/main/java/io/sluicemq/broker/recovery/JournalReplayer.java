@@ -13,6 +13,7 @@ import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.XaRecord;
+import io.sluicemq.broker.memory.MessageMemoryLimits;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -44,7 +45,8 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private final Long2LongHashMap bodyHeaders = new Long2LongHashMap(MISSING);
     private final Map<Long, BridgeRecord.Mark> marks = new TreeMap<>();
     private final Map<Long, XaRecord.Branch> branches = new TreeMap<>();
-    private DuplicateIdStore duplicateIds = new DuplicateIdStore(Runtime.getRuntime().maxMemory());
+    private DuplicateIdStore duplicateIds =
+            new DuplicateIdStore(new MessageMemoryLimits(Runtime.getRuntime().maxMemory()).duplicateIdCacheBytes());
     private final AddressSettings settings;
     private long highestQueueId;
     /** The checkpoint's position, or 0 if there is none. */

@@ -23,9 +23,6 @@ import java.util.concurrent.TimeUnit;
 @LoopOwned
 final class SessionAlarmState {
 
-    /** Above the fair share for parked frames, which a blocked session cannot release. */
-    private static final int MAX_BUFFERED_DIVISOR = 4;
-
     private static final long TRANSACTION_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     final SessionTransactions transactions;
@@ -136,7 +133,7 @@ final class SessionAlarmState {
     }
 
     private boolean exceedsBufferShare() {
-        return bufferedBytes > context.memory.budget().budgetBytes() / MAX_BUFFERED_DIVISOR;
+        return bufferedBytes > context.memory.budget().limits().sessionInputShareBytes();
     }
 
     private boolean waitsForJournal(RoutingResult target, boolean persistent) {

@@ -10,9 +10,6 @@ import java.util.Set;
 @LoopOwned
 public final class SessionTransactions {
 
-    /** Transactions that together hold less than this fraction of the budget do not sustain a memory alarm. */
-    private static final int SIGNIFICANT_BUDGET_DIVISOR = 16;
-
     private final LoopContext here;
     private final Runnable onWithinShare;
     private final Set<TransactionBuffer> buffers = new LinkedHashSet<>(0);
@@ -71,10 +68,10 @@ public final class SessionTransactions {
 
     /** Rolls back the transactions that hold the resource of an active alarm. Their commits fail. */
     public void abortHolders() {
-        long budgetBytes = here.memory.budget().budgetBytes();
+        long significantBytes = here.memory.budget().limits().holderShareBytes();
         boolean holdsMemory = exceedsMemoryShare()
                 || (here.alarms.hasMemoryAlarm()
-                        && here.memory.budget().transactionBytes().sum() > budgetBytes / SIGNIFICANT_BUDGET_DIVISOR);
+                        && here.memory.budget().transactionBytes().sum() > significantBytes);
         for (TransactionBuffer buffer : List.copyOf(buffers)) {
             if (here.alarms.hasDiskAlarm() && buffer.journalBytes() > 0) {
                 buffer.abort("bytes in a transaction during a disk alarm", "storage", buffer.journalBytes());

@@ -20,7 +20,6 @@ final class TransactionBuffer {
 
     private static final long MAX_RESIDENT_BYTES = 8L << 20;
     private static final long MAX_RESIDENT_BYTES_WHEN_TIGHT = 16L << 10;
-    private static final int RESIDENT_BUDGET_DIVISOR = 16;
     /** Heap size of a paged-out message, including its entry in the commit record. */
     private static final int PAGED_BYTES = 180;
     /** Additional heap size for each target of a paged-out message. */
@@ -123,7 +122,7 @@ final class TransactionBuffer {
 
     private long maxResidentBytes() {
         return Math.min(
-                here.memory.budget().budgetBytes() / RESIDENT_BUDGET_DIVISOR,
+                here.memory.budget().limits().residentTransactionBytes(),
                 here.memory.isTight() ? MAX_RESIDENT_BYTES_WHEN_TIGHT : MAX_RESIDENT_BYTES);
     }
 
@@ -174,8 +173,9 @@ final class TransactionBuffer {
         long unpageable = memoryBytes <= EXEMPT_BYTES ? 0 : memoryBytes - (canPage() ? pageableBytes : largestBytes);
         setSharedBytes(unpageable > EXEMPT_BYTES ? unpageable : 0);
         MemoryBudget budget = here.memory.budget();
-        if (sharedBytes > 0 && budget.unpageableTransactionBytes().sum() > budget.budgetBytes() / 2) {
-            fail("bytes of memory in open transactions", "limits.message-memory", budget.budgetBytes() / 2);
+        long maxBytes = budget.limits().unpageableTransactionBytes();
+        if (sharedBytes > 0 && budget.unpageableTransactionBytes().sum() > maxBytes) {
+            fail("bytes of memory in open transactions", "limits.message-memory", maxBytes);
         }
     }
 

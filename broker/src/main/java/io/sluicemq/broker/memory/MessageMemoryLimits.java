@@ -1,0 +1,113 @@
+package io.sluicemq.broker.memory;
+
+/**
+ * Every threshold and share that is derived from {@code limits.message-memory}, in bytes and for the whole broker.
+ *
+ * <p>The shares overlap: all of them except {@link #duplicateIdCacheBytes} count as message memory, so the alarm bounds
+ * their sum. The worst case is {@link #maxUsedBytes}, plus one message, plus the two caches of duplicate IDs.
+ */
+public record MessageMemoryLimits(long budgetBytes) {
+
+    static final int ALARM_PERCENT = 80;
+
+    private static final long MAX_DUPLICATE_ID_CACHE_BYTES = 16 << 20;
+
+    // ---- thresholds of the total usage
+
+    /** Above it, queues and transactions keep only a small part of their messages in memory. */
+    long tightBytes() {
+        return budgetBytes / 2;
+    }
+
+    /** Above it, queues page out and the alarm blocks the producers of the largest holders. */
+    long alarmBytes() {
+        return budgetBytes / 100 * ALARM_PERCENT;
+    }
+
+    /** At or below it, the alarm clears. */
+    long resumeBytes() {
+        return alarmBytes() - alarmBytes() / 10;
+    }
+
+    /** How far large messages may exceed the budget, whether they are stored, arriving or being read. */
+    long overshootBytes() {
+        return budgetBytes / 2;
+    }
+
+    long maxUsedBytes() {
+        return Math.min(budgetBytes, Long.MAX_VALUE - overshootBytes()) + overshootBytes();
+    }
+
+    // ---- the working set of a broker that pages
+
+    /** The ready messages that all queues keep in memory. */
+    long residentBytes() {
+        return budgetBytes / 4;
+    }
+
+    /** The fair shares of input that all sessions buffer outside queues. */
+    long bufferedInputBytes() {
+        return budgetBytes / 8;
+    }
+
+    /** Concurrent journal reads. A larger read runs alone, and takes turns with arriving large messages. */
+    long journalReadBytes() {
+        return budgetBytes / 8;
+    }
+
+    /** The messages that one transaction keeps in memory. */
+    public long residentTransactionBytes() {
+        return budgetBytes / 16;
+    }
+
+    // ---- memory that paging cannot free
+
+    /** What all large transactions cannot page out. */
+    public long unpageableTransactionBytes() {
+        return budgetBytes / 2;
+    }
+
+    /** All XA branches, including the messages that prepared branches keep in memory. */
+    long xaBytes() {
+        return budgetBytes / 4;
+    }
+
+    /** The entries of all unacknowledged messages. */
+    long unackedEntryBytes() {
+        return budgetBytes / 2;
+    }
+
+    /** Unsent deliveries up to {@link MemoryBudget#LARGE_BYTES}. */
+    long unsentModerateBytes() {
+        return budgetBytes / 2;
+    }
+
+    /** Larger unsent deliveries. */
+    long unsentHugeBytes() {
+        return budgetBytes / 4 * 3;
+    }
+
+    // ---- shares during an alarm
+
+    /** What one queue, or the transactions of one session, may hold. Less than this does not sustain an alarm. */
+    public long holderShareBytes() {
+        return budgetBytes / 16;
+    }
+
+    /** What all queues may hold together. */
+    long queueShareBytes() {
+        return budgetBytes / 2;
+    }
+
+    /** The input that one session may buffer. It exceeds the fair share, which a blocked session cannot release. */
+    public long sessionInputShareBytes() {
+        return budgetBytes / 4;
+    }
+
+    // ---- in addition to the budget
+
+    /** The size of each of the two caches of duplicate IDs. */
+    public long duplicateIdCacheBytes() {
+        return Math.min(MAX_DUPLICATE_ID_CACHE_BYTES, budgetBytes / 8);
+    }
+}
