@@ -126,6 +126,10 @@ public final class LimitConfigKeys {
                     () -> OptionType.percentOf(maxHeap(), DEFAULT_CONNECTION_MEMORY_PERCENT),
                     DEFAULT_CONNECTION_MEMORY_PERCENT + "%");
 
+    /** The largest share of the heap that messages may have while the other memory limits keep their defaults. */
+    public static final int MAX_MESSAGE_MEMORY_PERCENT =
+            100 - DEFAULT_TOPOLOGY_MEMORY_PERCENT - DEFAULT_CONNECTION_MEMORY_PERCENT;
+
     public static final ConfigSection LIMITS = new ConfigSection(
             "limits",
             "Broker-wide resource limits.",
@@ -145,7 +149,7 @@ public final class LimitConfigKeys {
 
     private LimitConfigKeys() {}
 
-    private static long maxHeap() {
+    static long maxHeap() {
         return Runtime.getRuntime().maxMemory();
     }
 }

@@ -98,7 +98,7 @@ public record ServerConfig(
 
     private static ServerConfig assemble(ConfigValues settings, List<ConfigProblem> problems) {
         List<String> virtualHosts = virtualHosts(settings, problems);
-        LimitsConfig limits = LimitsConfig.of(settings.section(LimitConfigKeys.LIMITS));
+        LimitsConfig limits = LimitsConfig.of(settings.section(LimitConfigKeys.LIMITS), problems);
         return new ServerConfig(
                 settings.find(ServerConfigKeys.DATA).orElse(null),
                 settings.get(ServerConfigKeys.IO_THREADS),

@@ -522,6 +522,34 @@ class ServerConfigTest {
         assertThat(problems(yaml)).extracting(ConfigProblem::toString).containsExactly("sluicemq.yaml:" + error);
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            message-memory: 60%    | 3:19 | message-memory    | 60%, topology-memory 25% by default, connection-memory 20% by default
+            topology-memory: 41%   | 3:20 | topology-memory   | 40% by default, topology-memory 41%, connection-memory 20% by default
+            connection-memory: 36% | 3:22 | connection-memory | 40% by default, topology-memory 25% by default, connection-memory 36%
+            """)
+    void shouldRejectMemoryLimitsThatExceedTheHeapTogether(String line, String place, String key, String shares) {
+        assertThat(problems("limits:\n  max-connections: 5\n  " + line)).extracting(ConfigProblem::toString)
+                .containsExactly("sluicemq.yaml:" + place + ": limits." + key + " is too large: expected the memory"
+                        + " limits to total at most 100% of the heap of " + (Runtime.getRuntime().maxMemory() >> 20)
+                        + " MiB, but they are message-memory " + shares);
+    }
+
+    @Test
+    void shouldCountSizesAndPercentagesTowardsTheHeap() {
+        assertThat(problems("limits: {message-memory: 99%, topology-memory: 1MiB, connection-memory: "
+                + Runtime.getRuntime().maxMemory() / 100 + "}")).singleElement()
+                .extracting(ConfigProblem::key).isEqualTo("limits.message-memory");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"message-memory: 55%", "message-memory: 80%, topology-memory: 10%, connection-memory: 10%"})
+    void shouldAcceptMemoryLimitsThatFillTheHeap(String limits) throws ConfigException {
+        LimitsConfig config = read("limits: {" + limits + "}").limits();
+        assertThat(config.messageMemory() + config.topologyMemory() + config.connectionMemory())
+                .isCloseTo(Runtime.getRuntime().maxMemory(), within(3L));
+    }
+
     @Test
     void shouldReportAllErrorsInFileOrder() {
         List<ConfigProblem> problems = problems("""

@@ -27,8 +27,6 @@ final class ActiveMqTranslator {
     private static final Pattern COMPOSITE_URI = Pattern.compile("(?s)(\\w+):/{0,2}\\((.*)\\)(?:\\?(.*))?");
     private static final Set<String> TRANSPORTS = Set.of("tcp", "nio", "ssl", "amqp", "auto");
 
-    /** SluiceMQ has separate budgets for connections and topology, so messages cannot have ActiveMQ's 70%. */
-    private static final long MAX_HEAP_PERCENT = 60;
 
     private static final List<SettingMapping> TRANSPORT = List.of(
             SettingMapping.of("maximumConnections", "limits.max-connections", SettingMapping::count)
@@ -39,9 +37,7 @@ final class ActiveMqTranslator {
     private static final Map<String, List<SettingMapping>> USAGE = Map.of(
             "memoryUsage", List.of(
                     SettingMapping.of("limit", "limits.message-memory", SettingMapping::size),
-                    SettingMapping.of("percentOfJvmHeap", "limits.message-memory",
-                            node -> Math.min(node.number(), MAX_HEAP_PERCENT) + "%")
-                            .but("at most " + MAX_HEAP_PERCENT + "%, because connections have a separate budget")),
+                    SettingMapping.of("percentOfJvmHeap", "limits.message-memory", SettingMapping::heapPercent)),
             "storeUsage", List.of(SettingMapping.of("limit", "storage.max-size", SettingMapping::size)
                     .but("also counts non-persistent messages that are paged out")));
 

@@ -27,7 +27,7 @@ final class ArtemisTranslator {
             SettingMapping.of("global-max-size", "limits.message-memory", SettingMapping::size)
                     .but("at this limit messages are paged out or producers blocked, whatever the address-full-policy"),
             SettingMapping.of("global-max-size-percent-of-jvm-max-memory", "limits.message-memory",
-                    node -> node.number() + "%"),
+                    SettingMapping::heapPercent),
             SettingMapping.of("min-disk-free", "storage.disk-free-limit", SettingMapping::size),
             SettingMapping.of("journal-datasync", "storage.sync", node -> node.flag() ? null : "os"),
             SettingMapping.of("transaction-timeout", "limits.transaction-timeout", SettingMapping::millis)

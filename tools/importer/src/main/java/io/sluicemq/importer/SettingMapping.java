@@ -1,6 +1,7 @@
 package io.sluicemq.importer;
 
 import io.sluicemq.base.option.OptionType;
+import io.sluicemq.server.config.LimitConfigKeys;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Function;
@@ -49,6 +50,15 @@ record SettingMapping(String source, String target, Function<SourceNode, Object>
     static Object size(SourceNode node) {
         long bytes = node.bytes();
         return bytes <= 0 ? null : bytes % 1024 == 0 ? OptionType.SIZE.format(bytes) : (Object) bytes;
+    }
+
+    /** Converts the share of the heap for messages, which must leave room for the other memory limits. */
+    static Object heapPercent(SourceNode node) {
+        int max = LimitConfigKeys.MAX_MESSAGE_MEMORY_PERCENT;
+        if (node.number() > max) {
+            node.approximated("at most " + max + "%, because topology and connections have separate limits");
+        }
+        return Math.min(node.number(), max) + "%";
     }
 
     static Object countOrNone(SourceNode node) {

@@ -31,7 +31,7 @@ class ActiveMqTranslatorTest extends ImportFixture {
 
         assertOutput("""
                 listeners: {openwire: {host: 0.0.0.0, port: 61616}}
-                limits: {max-connections: 1000, message-memory: 60%}
+                limits: {max-connections: 1000, message-memory: 55%}
                 storage: {max-size: 100GiB}
                 address-settings:
                   - {match: jms.topic.#, slow-consumer: {message-count: 1000, policy: {name: notify}}}

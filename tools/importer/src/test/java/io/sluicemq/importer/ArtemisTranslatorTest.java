@@ -8,6 +8,18 @@ import org.junit.jupiter.api.Test;
 class ArtemisTranslatorTest extends ImportFixture {
 
     @Test
+    void shouldLeaveRoomForTheOtherMemoryLimits() throws IOException {
+        convert("broker.xml", """
+                <core>
+                  <global-max-size-percent-of-jvm-max-memory>70</global-max-size-percent-of-jvm-max-memory>
+                </core>
+                """);
+
+        assertOutput("limits: {message-memory: 55%}");
+        assertReported("broker.xml:2: approximated");
+    }
+
+    @Test
     void shouldImportABrokerLikeTheDefaultOne() throws IOException {
         convert("broker.xml", """
                 <configuration xmlns="urn:activemq"><core xmlns="urn:activemq:core">
