@@ -24,6 +24,11 @@ public record UserPrincipal(String name, boolean anonymous, SnapshotRef<UserAcce
         return access.get().permissionsIn(virtualHost) != null;
     }
 
+    /** Returns whether this user may send a message with the given user ID. */
+    public boolean maySendAs(String userId) {
+        return anonymous || name.equals(userId);
+    }
+
     @Override
     public String toString() {
         return (anonymous ? "anonymous user '" : "user '") + name + "'";

@@ -42,22 +42,6 @@ public interface MessageFormat {
         return headers(message).get(identifier);
     }
 
-    /**
-     * Returns the selector value of {@code JMSExpiration}: epoch milliseconds, or 0 if the message has no time-to-live.
-     * The value is null while it is unknown, because the sender set only a time-to-live and no queue has the message.
-     *
-     * @param declaredMillis the expiry time that the sender set, or 0
-     */
-    static @Nullable Long jmsExpiration(Message message, long declaredMillis) {
-        if (message.ttlMillis() == Message.NO_TTL) {
-            return 0L;
-        }
-        if (declaredMillis > 0) {
-            return declaredMillis;
-        }
-        return message.publishedMillis() == 0 ? null : message.publishedMillis() + message.ttlMillis();
-    }
-
     /** Returns the message group set by the sender, or null. */
     default @Nullable String group(Message message) {
         return null;

@@ -175,7 +175,7 @@ final class MessageJsonCodec {
                 case "type" -> properties.put(Property.SUBJECT, text(name, value));
                 case "app_id" -> appId = text(name, value);
                 case "user_id" -> {
-                    if (!text(name, value).equals(call.login().user().name())) {
+                    if (!call.login().user().maySendAs(text(name, value))) {
                         throw ApiException.badRequest("user_id is '" + text(name, value) + "', but the user is '"
                                 + call.login().user().name() + "'");
                     }

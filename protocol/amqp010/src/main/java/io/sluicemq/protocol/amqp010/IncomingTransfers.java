@@ -18,6 +18,7 @@ import io.sluicemq.protocol.amqp010.message.TransferHeader;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
 import io.sluicemq.protocol.common.consumer.SessionTransaction;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
 import java.util.List;
 import java.util.Objects;
@@ -35,7 +36,6 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
 
     private static final int REJECT_UNSPECIFIED = 0;
     private static final int REJECT_UNROUTABLE = 1;
-    private static final String NOT_VALID_BEFORE = "x-qpid-not-valid-before";
     private static final byte[] EMPTY = {};
 
     private final Amqp010Session session;
@@ -181,7 +181,7 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
             session.fail(transfer.id(), ExecutionError.ILLEGAL_ARGUMENT, String.valueOf(e.getMessage()));
             return null;
         }
-        if (!claimed.isEmpty() && !claimed.equals(user.name())) {
+        if (!claimed.isEmpty() && !user.maySendAs(claimed)) {
             session.fail(
                     transfer.id(),
                     ExecutionError.UNAUTHORIZED_ACCESS,
@@ -203,9 +203,8 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
                 header.priority(),
                 header.ttlMillis(),
                 connection.session());
-        if (header.headers().get(NOT_VALID_BEFORE) instanceof Long time && time > loop().currentTimeMillis()) {
-            message.notBefore(time);
-        }
+        Object deliveryTime = header.headers().get(JmsRules.QPID_DELIVERY_TIME);
+        message.notBefore(JmsRules.deliverAt(deliveryTime, loop().currentTimeMillis()));
         message.duplicateId(DuplicateId.ofHeader(header.headers().get(DuplicateId.HEADER)));
         return message.group(header.group());
     }

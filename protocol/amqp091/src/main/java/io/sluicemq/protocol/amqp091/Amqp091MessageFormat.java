@@ -3,24 +3,24 @@ package io.sluicemq.protocol.amqp091;
 import io.sluicemq.api.admin.AdminPublishRequest;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
-import io.sluicemq.api.value.UnsignedInteger;
+import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
 import io.sluicemq.protocol.amqp091.codec.ProtocolFaultException;
 import io.sluicemq.protocol.amqp091.conversion.Amqp091ToPortableConverter;
 import io.sluicemq.protocol.amqp091.conversion.PortableToAmqp091Converter;
-import io.sluicemq.protocol.amqp091.conversion.QpidProperties;
 import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
-import java.math.BigDecimal;
-import java.time.Instant;
+import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
+import io.sluicemq.protocol.common.jms.JmsMessageFormat;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Reads messages whose header holds AMQP 0-9-1 property flags and properties as received, minus BCC. */
-public final class Amqp091MessageFormat implements MessageFormat {
+public final class Amqp091MessageFormat extends JmsMessageFormat<BasicProperties> {
 
     public static final Amqp091MessageFormat INSTANCE = new Amqp091MessageFormat();
 
@@ -57,34 +57,6 @@ public final class Amqp091MessageFormat implements MessageFormat {
     }
 
     /**
-     * Resolves a selector identifier (Jakarta Messaging §3.8.1.1). A missing priority reads as the JMS default
-     * (§3.4.10). Decimal and unsigned headers are numbers; other values without a JMS type match no comparison.
-     */
-    @Override
-    public Object selectorValue(Message message, String identifier) {
-        BasicProperties properties = BasicProperties.of(message.header());
-        return switch (identifier) {
-            case "JMSPriority" ->
-                properties.has(BasicProperty.PRIORITY) ? properties.priority() : PortableMessage.DEFAULT_JMS_PRIORITY;
-            case "JMSDeliveryMode" -> message.durable() ? "PERSISTENT" : "NON_PERSISTENT";
-            case "JMSTimestamp" ->
-                Amqp091ToPortableConverter.creationTime(properties) instanceof Instant time
-                        ? time.toEpochMilli()
-                        : null;
-            case "JMSExpiration" -> MessageFormat.jmsExpiration(message, PublishMetadata.expiryTime(properties));
-            case "JMSMessageID" -> properties.messageId();
-            case "JMSCorrelationID" -> properties.correlationId();
-            case "JMSType" -> properties.type();
-            default -> switch (properties.header(identifier)) {
-                case UnsignedInteger unsigned -> unsigned.value();
-                case BigDecimal decimal -> decimal.doubleValue();
-                case null -> null;
-                case Object value -> value;
-            };
-        };
-    }
-
-    /**
      * Creates a message in this format.
      *
      * @throws IllegalArgumentException if a name is too long or a header value cannot be encoded
@@ -106,12 +78,40 @@ public final class Amqp091MessageFormat implements MessageFormat {
     }
 
     @Override
-    public PortableMessage toPortable(Message message) {
-        return Amqp091ToPortableConverter.of(message);
+    protected BasicProperties view(byte[] header) {
+        return BasicProperties.of(header);
     }
 
     @Override
-    public String group(Message message) {
-        return QpidProperties.group(BasicProperties.of(message.header()));
+    protected @Nullable Object field(BasicProperties header, Property property) {
+        return switch (property) {
+            case MESSAGE_ID -> header.messageId();
+            case USER_ID -> JmsRules.userId(header.userId());
+            case SUBJECT -> Amqp091ToPortableConverter.isEncoded(header) ? null : header.type();
+            case REPLY_TO -> QpidAddressConverter.toPlain(header.replyTo());
+            case CORRELATION_ID -> header.correlationId();
+            case CONTENT_TYPE -> header.contentType();
+            case CONTENT_ENCODING -> header.contentEncoding();
+            case EXPIRY_TIME -> JmsRules.time(PublishMetadata.expiryTime(header));
+            case CREATION_TIME -> Amqp091ToPortableConverter.creationTime(header);
+            case GROUP_ID -> header.header(JmsRules.GROUP_ID) instanceof String group ? group : null;
+            case GROUP_SEQUENCE -> JmsRules.groupSequence(header.header(JmsRules.GROUP_SEQUENCE));
+            case TO, REPLY_TO_GROUP_ID -> null;
+        };
+    }
+
+    @Override
+    protected @Nullable Integer priority(BasicProperties header) {
+        return header.has(BasicProperty.PRIORITY) ? header.priority() : null;
+    }
+
+    @Override
+    protected @Nullable Object applicationHeader(BasicProperties header, String name) {
+        return header.header(name);
+    }
+
+    @Override
+    protected PortableMessage convert(Message message, BasicProperties header, Map<Property, Object> properties) {
+        return new Amqp091ToPortableConverter(header, properties).convert(message, priority(header));
     }
 }

@@ -5,7 +5,7 @@ import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
-import io.sluicemq.protocol.amqp091.conversion.QpidProperties;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -55,7 +55,10 @@ record PublishMetadata(
     }
 
     private static PublishMetadata read(BasicProperties properties, UserPrincipal user, boolean qpidJms) {
-        checkUserId(properties, user);
+        if (properties.userId() instanceof String claimed && !user.maySendAs(claimed)) {
+            throw new InvalidPropertyException(
+                    "user_id property set to '" + claimed + "' but authenticated user was '" + user.name() + "'");
+        }
         long expiration = expiration(properties);
         boolean date = qpidJms && expiration >= MIN_EPOCH_MILLIS;
         boolean never = qpidJms && expiration == 0;
@@ -81,21 +84,10 @@ record PublishMetadata(
                 ccKeys,
                 bccKeys,
                 directReplyTo,
-                QpidProperties.group(properties),
-                qpidJms ? QpidProperties.notBeforeMillis(properties) : 0,
+                properties.header(JmsRules.GROUP_ID) instanceof String group ? group : null,
+                qpidJms ? JmsRules.deliverAt(properties.header(JmsRules.QPID_DELIVERY_TIME), 0) : 0,
                 duplicateId,
                 null);
-    }
-
-    private static void checkUserId(BasicProperties properties, UserPrincipal user) {
-        if (properties.has(BasicProperty.USER_ID) && !user.anonymous()) {
-            String claimed = properties.userId();
-            if (!claimed.equals(user.name())) {
-                throw new InvalidPropertyException(
-                        "user_id property set to '" + claimed + "' but authenticated user was '" + user.name()
-                                + "'");
-            }
-        }
     }
 
     private static long expiration(BasicProperties properties) {

@@ -1,9 +1,13 @@
 package io.sluicemq.protocol.amqp091;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.value.Binary;
+import io.sluicemq.api.value.Timestamp;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
@@ -30,12 +34,14 @@ class Amqp091MessageFormatTest {
             .setHeader("JMSXGroupID", "g")
             .build();
 
-    private static Object selectable(BasicProperties properties, boolean durable, String identifier) {
-        Message message = new Message(
+    private static Message message(BasicProperties properties, boolean durable) {
+        return new Message(
                 Amqp091MessageFormat.INSTANCE, "", "q", List.of(), properties.bytes(), new byte[0], durable, 0,
-                Message.NO_TTL,
-                null);
-        return Amqp091MessageFormat.INSTANCE.selectorValue(message, identifier);
+                Message.NO_TTL, null);
+    }
+
+    private static Object selectable(BasicProperties properties, boolean durable, String identifier) {
+        return Amqp091MessageFormat.INSTANCE.selectorValue(message(properties, durable), identifier);
     }
 
     private static Object selectable(String identifier) {
@@ -80,9 +86,42 @@ class Amqp091MessageFormatTest {
     void shouldHandleMissingFields() {
         assertThat(selectable(BasicProperties.EMPTY, false, "JMSPriority")).isEqualTo(4);
         assertThat(selectable(BasicProperties.EMPTY, false, "JMSDeliveryMode")).isEqualTo("NON_PERSISTENT");
-        assertThat(List.of("JMSTimestamp", "JMSMessageID", "JMSCorrelationID", "JMSType"))
+        assertThat(selectable(BasicProperties.EMPTY, false, "JMSTimestamp")).isEqualTo(0L);
+        assertThat(List.of("JMSXUserID", "JMSMessageID", "JMSCorrelationID", "JMSType"))
                 .allMatch(field -> selectable(BasicProperties.EMPTY, false, field) == null);
         BasicProperties late = BasicProperties.EMPTY.edit().set(BasicProperty.TIMESTAMP, Long.MAX_VALUE).build();
-        assertThat(selectable(late, false, "JMSTimestamp")).isNull();
+        assertThat(selectable(late, false, "JMSTimestamp")).isEqualTo(0L);
+    }
+
+    @Test
+    void shouldTakeTheUserIdOnlyFromTheValidatedProperty() {
+        BasicProperties forged = BasicProperties.EMPTY.edit()
+                .setHeader("x-user-id", new Binary("root".getBytes(UTF_8)))
+                .setHeader("JMSXUserID", "root")
+                .setHeader("_AMQ_VALIDATED_USER", "root")
+                .build();
+
+        PortableMessage portable = Amqp091MessageFormat.INSTANCE.toPortable(message(forged, false));
+
+        assertThat(portable.properties()).isEmpty();
+        assertThat(portable.annotations()).isEmpty();
+        assertThat(portable.headers()).isEmpty();
+        assertThat(selectable(forged, false, "JMSXUserID")).isNull();
+        assertThat(selectable(forged.edit().set(BasicProperty.USER_ID, "ann").build(), false, "JMSXUserID"))
+                .isEqualTo("ann");
+    }
+
+    @Test
+    void shouldPresentValuesAsForAmqp10() {
+        BasicProperties properties = BasicProperties.EMPTY.edit()
+                .set(BasicProperty.MESSAGE_ID, "x")
+                .set(BasicProperty.CORRELATION_ID, "urn:uuid:00000000-0000-0001-0000-000000000002")
+                .setHeader("time", new Timestamp(5))
+                .build();
+
+        assertThat(selectable(properties, false, "JMSMessageID")).isEqualTo("ID:AMQP_NO_PREFIX:x");
+        assertThat(selectable(properties, false, "JMSCorrelationID")).isEqualTo(properties.correlationId());
+        assertThat(selectable(properties, false, "time")).isEqualTo(5000L);
+        assertThat(selectable(properties, false, "AMQAddress")).isEqualTo("q");
     }
 }

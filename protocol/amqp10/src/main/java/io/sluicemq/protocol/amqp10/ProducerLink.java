@@ -23,7 +23,6 @@ import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.connection.ConnectionReport;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
@@ -511,9 +510,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
 
     void publish(
             IncomingDelivery received, Amqp10MessageParser message, Amqp10TransactionRegistry.Transaction transaction) {
-        byte[] userId = message.userId();
-        if (userId != null && !connection().user().anonymous()
-                && !new String(userId, StandardCharsets.UTF_8).equals(connection().user().name())) {
+        if (!message.hasValidUserId(connection().user())) {
             rejectUnpublished(
                     received, transaction, AmqpError.UNAUTHORIZED_ACCESS,
                     "message user-id does not match the authenticated user");

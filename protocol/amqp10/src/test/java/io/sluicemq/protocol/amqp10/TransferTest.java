@@ -8,10 +8,12 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
 import org.apache.qpid.protonj2.types.messaging.AmqpSequence;
 import org.apache.qpid.protonj2.types.messaging.AmqpValue;
+import org.apache.qpid.protonj2.types.messaging.ApplicationProperties;
 import org.apache.qpid.protonj2.types.messaging.Data;
 import org.apache.qpid.protonj2.types.messaging.Header;
 import org.apache.qpid.protonj2.types.messaging.Properties;
@@ -203,6 +205,19 @@ class TransferTest {
         peer.send(Amqp10TestFrames.frame(
                 0, new Transfer().setHandle(0).setDeliveryId(5).setDeliveryTag(new byte[] {5}), message));
         peer.expectOutcome(5, 5, Accepted.class);
+    }
+
+    /** Qpid JMS presents this application property as the sender if there is no user-id. */
+    @Test
+    void shouldRejectAnotherUserInJmsxUserId() {
+        peer.attachSender(0, "q");
+        byte[] claim = Amqp10TestFrames.encode(new ApplicationProperties(Map.of("JMSXUserID", "somebody")));
+        byte[] forged = Amqp10TestFrames.join(claim, Amqp10TestPeer.message("x"));
+
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0), forged));
+
+        assertThat(peer.expect(Disposition.class).getState()).isInstanceOfSatisfying(Rejected.class,
+                rejected -> assertThat(rejected.getError().getCondition()).isEqualTo(AmqpError.UNAUTHORIZED_ACCESS));
     }
 
     // ---- aborted (§2.6.14)

@@ -3,22 +3,23 @@ package io.sluicemq.protocol.artemis;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.artemis.codec.MalformedPacketException;
+import io.sluicemq.protocol.artemis.codec.PacketReader;
+import io.sluicemq.protocol.artemis.codec.PacketType;
+import io.sluicemq.protocol.artemis.codec.PacketWriter;
+import io.sluicemq.protocol.artemis.message.CoreDialect;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.common.connection.LoginSequence;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import io.sluicemq.protocol.common.connection.ReadPauseTracker;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
-import io.sluicemq.protocol.artemis.codec.MalformedPacketException;
-import io.sluicemq.protocol.artemis.codec.PacketReader;
-import io.sluicemq.protocol.artemis.codec.PacketType;
-import io.sluicemq.protocol.artemis.codec.PacketWriter;
-import io.sluicemq.protocol.artemis.message.CoreDialect;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -88,6 +89,10 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
 
     CoreDialect dialect() {
         return Objects.requireNonNull(dialect);
+    }
+
+    UserPrincipal user() {
+        return login.user();
     }
 
     CoreNames names() {

@@ -5,12 +5,13 @@ import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.connection.FramedBody;
-import io.sluicemq.protocol.common.consumer.CreditedConsumer;
-import io.sluicemq.protocol.common.consumer.UnackedDeliveries;
 import io.sluicemq.protocol.artemis.codec.PacketType;
 import io.sluicemq.protocol.artemis.codec.PacketWriter;
 import io.sluicemq.protocol.artemis.message.OutgoingCoreMessage;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.connection.FramedBody;
+import io.sluicemq.protocol.common.consumer.CreditedConsumer;
+import io.sluicemq.protocol.common.consumer.UnackedDeliveries;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -102,7 +103,7 @@ final class CoreConsumer extends CreditedConsumer {
         if (!message.exchange().equals(exchange) || !message.routingKey().equals(routingKey)) {
             exchange = message.exchange();
             routingKey = message.routingKey();
-            String name = connection.names().addressOf(OutgoingCoreMessage.destinationOf(exchange, routingKey));
+            String name = connection.names().addressOf(JmsDestination.ofRoute(exchange, routingKey));
             address = new PacketWriter().nullableSimpleString(name).toBytes();
         }
         OutgoingCoreMessage outgoing = OutgoingCoreMessage.of(

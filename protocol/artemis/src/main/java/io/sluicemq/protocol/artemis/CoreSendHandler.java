@@ -5,14 +5,14 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.ClientError;
-import io.sluicemq.protocol.common.address.PublishDestination;
-import io.sluicemq.protocol.common.producer.BodyAssembler;
-import io.sluicemq.protocol.common.producer.LargeMessageReservation;
 import io.sluicemq.protocol.artemis.codec.MalformedPacketException;
 import io.sluicemq.protocol.artemis.codec.PacketReader;
 import io.sluicemq.protocol.artemis.message.CoreHeader;
 import io.sluicemq.protocol.artemis.message.IncomingCoreMessage;
+import io.sluicemq.protocol.common.ClientError;
+import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.protocol.common.producer.BodyAssembler;
+import io.sluicemq.protocol.common.producer.LargeMessageReservation;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -276,7 +276,7 @@ final class CoreSendHandler implements BodyAssembler.Listener {
         }
 
         private void publish(IncomingCoreMessage incoming, PublishDestination to) {
-            Message message = connection.names().qualifyReplyTo(incoming).toMessage(
+            Message message = connection.names().qualifyReplyTo(incoming.withoutOtherUsers(connection.user())).toMessage(
                     to.exchange(), Objects.requireNonNullElse(to.routingKey(), ""), connection.session(),
                     loop().currentTimeMillis());
             // Tracking a send costs a task from the queue's event loop.

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.openwire;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.base.LoopOwned;
@@ -53,6 +54,10 @@ final class OpenWireHandshake {
 
     String connectionId() {
         return connectionId;
+    }
+
+    UserPrincipal user() {
+        return login.user();
     }
 
     String clientId() {

@@ -11,6 +11,7 @@ import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.connection.ParkedPublishLimiter;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
 import io.sluicemq.protocol.common.connection.ReadPauseTracker;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SendMessage;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
@@ -160,7 +161,7 @@ final class OpenWireProducer extends ParkingProducer {
     /** The queues of a composite destination share one message, so they are admitted together. */
     private void publishAll(CommandEnvelope request, SendMessage send, List<PublishDestination> targets,
             long delayMillis) {
-        OpenWireHeader header = send.header();
+        OpenWireHeader header = send.header().withoutOtherUsers(connection.handshake().user());
         TransactionKey transaction = header.transaction();
         transacted = transaction != null;
         if (overflow != null) {
@@ -209,8 +210,7 @@ final class OpenWireProducer extends ParkingProducer {
                 header.priority(),
                 header.ttlMillis(now),
                 connection.session());
-        return message.group(header.group())
-                .notBefore(delayMillis > 0 ? now + Math.min(delayMillis, Long.MAX_VALUE - now) : 0);
+        return message.group(header.group()).notBefore(JmsRules.deliverAfter(delayMillis, now));
     }
 
     private void publishOne(Message message, @Nullable TransactionKey transaction, @Nullable Completion completion) {

@@ -78,6 +78,44 @@ class FilterContractTest {
     }
 
     @Contract(ContractFeature.SELECTORS)
+    void shouldSelectByTheProviderFieldsOfAnyClient(ContractFixture fixture, ContractClient peer) throws Exception {
+        ContractDestination queue = fixture.queue();
+        JmsContractSession sending = (JmsContractSession) fixture.connect(peer, false).session();
+        Message plain = sending.jms.createTextMessage("plain");
+        sending.producer(queue).send(plain);
+        Message message = sending.jms.createTextMessage("match");
+        message.setStringProperty("JMSXGroupID", "group");
+        message.setIntProperty("JMSXGroupSeq", 7);
+        message.setStringProperty("JMSXUserID", ContractBroker.USER);
+        sending.producer(queue).send(message);
+
+        String selector = "JMSXGroupID = 'group' AND JMSXGroupSeq = 7 AND JMSXUserID = '" + ContractBroker.USER + "'"
+                + " AND JMSMessageID = '" + message.getJMSMessageID() + "' AND AMQAddress = '" + queue.name() + "'"
+                + " AND AMQSize BETWEEN 5 AND 5000 AND HQSize = AMQSize";
+        fixture.jmsSession().consume(queue, selector, false).expect("match");
+        String absent = "JMSXGroupID IS NULL AND JMSXGroupSeq IS NULL AND JMSType IS NULL"
+                + " AND JMSCorrelationID IS NULL AND JMSPriority = 4";
+        fixture.jmsSession().consume(queue, absent, false).expect("plain");
+    }
+
+    @Contract(ContractFeature.SELECTORS)
+    void shouldNotPresentAForgedUserId(ContractFixture fixture, ContractClient peer) throws Exception {
+        ContractDestination queue = fixture.queue();
+        JmsContractSession sending = (JmsContractSession) fixture.connect(peer, false).session();
+        Message forged = sending.jms.createTextMessage("forged");
+        forged.setStringProperty("JMSXUserID", "somebody");
+        forged.setStringProperty("_AMQ_VALIDATED_USER", "somebody");
+        sending.producer(queue).send(forged);
+
+        JmsContractSession receiving = fixture.jmsSession();
+        Message received = receiving.jms
+                .createConsumer(receiving.resolve(queue), "JMSXUserID IS NULL OR JMSXUserID <> 'somebody'")
+                .receive(ContractFixture.TIMEOUT.toMillis());
+
+        assertThat(received.getStringProperty("JMSXUserID")).isIn(null, ContractBroker.USER);
+    }
+
+    @Contract(ContractFeature.SELECTORS)
     @Spec("1.0 §3.5.3")
     void shouldFilterAnOfflineSubscription(ContractFixture fixture) throws Exception {
         ContractDestination topic = fixture.topic();

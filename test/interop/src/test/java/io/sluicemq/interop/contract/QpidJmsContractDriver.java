@@ -13,7 +13,7 @@ final class QpidJmsContractDriver implements JmsContractDriver {
     @Override
     public Connection open(Settings settings) throws JMSException {
         // PLAIN avoids a SCRAM key derivation per connection.
-        String uri = "amqp://127.0.0.1:" + settings.port() + "?amqp.saslMechanisms=PLAIN";
+        String uri = "amqp://127.0.0.1:" + settings.port() + "?amqp.saslMechanisms=PLAIN&jms.populateJMSXUserID=true";
         return new JmsConnectionFactory(uri).createConnection(settings.user(), settings.password());
     }
 

@@ -15,9 +15,9 @@ import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import io.sluicemq.protocol.common.conversion.QpidBodyConverter;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.nio.ByteBuffer;
 import java.time.Instant;
-import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -30,7 +30,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class Amqp010Converter {
 
-    private static final String GROUP_SEQUENCE = "JMSXGroupSeq";
     private static final String JMS_ANNOTATIONS = "x-opt-jms-";
     private static final byte TOPIC = 1;
     /** Marks a body that consists of AMQP 1.0 sections. */
@@ -42,10 +41,10 @@ final class Amqp010Converter {
     /** The headers for properties that have no field, or whose value does not fit it. */
     private static final Map<Property, String> HEADERS = Map.of(
             Property.SUBJECT, TransferHeader.JMS_TYPE,
-            Property.GROUP_ID, TransferHeader.GROUP_ID,
+            Property.GROUP_ID, JmsRules.GROUP_ID,
             Property.MESSAGE_ID, "x-message-id",
             Property.CORRELATION_ID, "x-correlation-id",
-            Property.USER_ID, "x-user-id",
+            Property.USER_ID, JmsRules.LONG_USER_ID,
             Property.REPLY_TO, "x-reply-to",
             Property.CONTENT_TYPE, "x-content-type",
             Property.CONTENT_ENCODING, "x-content-encoding",
@@ -53,20 +52,12 @@ final class Amqp010Converter {
 
     private Amqp010Converter() {}
 
-    static PortableMessage toPortable(Message message) {
-        TransferHeader header = TransferHeader.of(message.header());
-        Map<Property, Object> properties = readProperties(header, message);
+    static PortableMessage toPortable(
+            Message message, TransferHeader header, @Nullable Integer priority, Map<Property, Object> properties) {
         Map<String, @Nullable Object> headers = header.headers().decode();
-        HEADERS.forEach((property, name) -> {
-            if (property != Property.USER_ID && headers.get(name) instanceof String text) {
-                properties.putIfAbsent(property, text);
-                headers.remove(name);
-            }
-        });
-        if (headers.get(GROUP_SEQUENCE) instanceof Integer number) {
-            headers.remove(GROUP_SEQUENCE);
-            properties.put(Property.GROUP_SEQUENCE, new UnsignedInteger.OfInt(Integer.toUnsignedLong(number)));
-        }
+        headers.remove(JmsRules.LONG_USER_ID); // the broker has not validated it
+        JmsRules.moveToProperties(HEADERS, headers, properties);
+        JmsRules.removeGroupHeaders(headers, properties);
         boolean sections = Boolean.TRUE.equals(headers.remove(SECTIONS));
         headers.keySet().removeIf(DeadLetterHeaders::isHistory);
         Map<String, @Nullable Object> annotations = new LinkedHashMap<>(headers);
@@ -77,43 +68,12 @@ final class Amqp010Converter {
         }
         Body.Data data = new Body.Data(message.body());
         return new PortableMessage(
-                header.delivery().has("priority") ? header.priority() : null,
+                priority,
                 properties,
                 annotations,
                 headers,
                 message.format().deaths(message),
                 sections ? new Body.Encoded(data) : QpidBodyConverter.decode(data, properties, annotations));
-    }
-
-    private static Map<Property, Object> readProperties(TransferHeader header, Message message) {
-        Map<Property, Object> properties = new EnumMap<>(Property.class);
-        put(properties, Property.MESSAGE_ID, header.messageId());
-        put(properties, Property.CONTENT_TYPE, header.text("content-type"));
-        put(properties, Property.CONTENT_ENCODING, header.text("content-encoding"));
-        if (header.text("correlation-id") instanceof String text) {
-            byte[] id = header.properties().binary("correlation-id");
-            properties.put(Property.CORRELATION_ID, Arrays.equals(id, text.getBytes(UTF_8)) ? text : new Binary(id));
-        }
-        if (header.properties().has("user-id")) {
-            properties.put(Property.USER_ID, new Binary(header.properties().binary("user-id")));
-        }
-        String replyTo = QpidAddressConverter.toPlain(
-                new String(header.replyTo().binary("exchange"), UTF_8),
-                new String(header.replyTo().binary("routing-key"), UTF_8));
-        put(properties, Property.REPLY_TO, replyTo.isEmpty() ? null : replyTo);
-        if (header.timeMillis("timestamp") > 0) {
-            properties.put(Property.CREATION_TIME, Instant.ofEpochMilli(header.timeMillis("timestamp")));
-        }
-        if (header.timeMillis("expiration") > 0 && message.ttlMillis() != Message.NO_TTL) {
-            properties.put(Property.EXPIRY_TIME, Instant.ofEpochMilli(header.timeMillis("expiration")));
-        }
-        return properties;
-    }
-
-    private static void put(Map<Property, Object> properties, Property property, @Nullable Object value) {
-        if (value != null) {
-            properties.put(property, value);
-        }
     }
 
     static ForeignMessageCache.Converted<byte[]> fromPortable(Message message, PortableMessage portable) {
@@ -127,14 +87,16 @@ final class Amqp010Converter {
         headers.putAll(portable.headers());
         Map<Property, Object> properties = new EnumMap<>(Property.class);
         properties.putAll(portable.properties());
-        put(properties, Property.CONTENT_TYPE, content.contentType());
+        if (content.contentType() != null) {
+            properties.put(Property.CONTENT_TYPE, content.contentType());
+        }
         properties.forEach((property, value) -> {
             if (!setField(fields, property, value, portable) && HEADERS.get(property) instanceof String name) {
                 headers.put(name, value);
             }
         });
         if (portable.get(Property.GROUP_SEQUENCE) instanceof UnsignedInteger number) {
-            headers.put(GROUP_SEQUENCE, (int) number.value());
+            headers.put(JmsRules.GROUP_SEQUENCE, (int) number.value());
         }
         if (content.sections()) {
             headers.put(SECTIONS, true);

@@ -2,18 +2,19 @@ package io.sluicemq.protocol.amqp010.message;
 
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.FieldValueConverter;
-import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
 import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
+import io.sluicemq.protocol.common.jms.JmsMessageFormat;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Reads messages whose header is an AMQP 0-10 header segment; see {@link TransferHeader#toStoredForm}. */
-public final class Amqp010MessageFormat implements MessageFormat {
+public final class Amqp010MessageFormat extends JmsMessageFormat<TransferHeader> {
 
     public static final Amqp010MessageFormat INSTANCE = new Amqp010MessageFormat();
 
@@ -53,31 +54,40 @@ public final class Amqp010MessageFormat implements MessageFormat {
     }
 
     @Override
-    public @Nullable Object selectorValue(Message message, String identifier) {
-        TransferHeader header = TransferHeader.of(message.header());
-        return switch (identifier) {
-            case "JMSPriority" -> header.priority();
-            case "JMSDeliveryMode" -> message.durable() ? "PERSISTENT" : "NON_PERSISTENT";
-            case "JMSTimestamp" -> header.timeMillis("timestamp");
-            case "JMSExpiration" -> MessageFormat.jmsExpiration(message, header.timeMillis("expiration"));
-            case "JMSMessageID" -> header.messageId();
-            case "JMSCorrelationID" -> header.text("correlation-id");
-            case "JMSXUserID" -> header.text("user-id");
-            case "JMSType" -> header.headers().get(TransferHeader.JMS_TYPE);
-            default -> {
-                Object value = FieldValueConverter.toField(header.headers().get(identifier), 1);
-                yield value instanceof UnsignedInteger unsigned ? (Object) unsigned.value() : value;
-            }
+    protected TransferHeader view(byte[] header) {
+        return TransferHeader.of(header);
+    }
+
+    @Override
+    protected @Nullable Object field(TransferHeader header, Property property) {
+        return switch (property) {
+            case MESSAGE_ID -> header.messageId();
+            case USER_ID -> header.binary("user-id");
+            case SUBJECT -> header.headers().get(TransferHeader.JMS_TYPE) instanceof String type ? type : null;
+            case REPLY_TO -> header.replyAddress();
+            case CORRELATION_ID -> header.correlationId();
+            case CONTENT_TYPE -> header.text("content-type");
+            case CONTENT_ENCODING -> header.text("content-encoding");
+            case EXPIRY_TIME -> JmsRules.time(header.timeMillis("expiration"));
+            case CREATION_TIME -> JmsRules.time(header.timeMillis("timestamp"));
+            case GROUP_ID -> header.group();
+            case GROUP_SEQUENCE -> JmsRules.groupSequence(header.headers().get(JmsRules.GROUP_SEQUENCE));
+            case TO, REPLY_TO_GROUP_ID -> null;
         };
     }
 
     @Override
-    public @Nullable String group(Message message) {
-        return TransferHeader.of(message.header()).group();
+    protected @Nullable Integer priority(TransferHeader header) {
+        return header.delivery().has("priority") ? header.priority() : null;
     }
 
     @Override
-    public PortableMessage toPortable(Message message) {
-        return Amqp010Converter.toPortable(message);
+    protected @Nullable Object applicationHeader(TransferHeader header, String name) {
+        return header.headers().get(name);
+    }
+
+    @Override
+    protected PortableMessage convert(Message message, TransferHeader header, Map<Property, Object> properties) {
+        return Amqp010Converter.toPortable(message, header, priority(header), properties);
     }
 }

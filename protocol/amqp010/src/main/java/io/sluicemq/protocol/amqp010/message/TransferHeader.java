@@ -4,12 +4,16 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.value.Binary;
 import io.sluicemq.protocol.amqp010.codec.EncodedMap;
 import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
 import io.sluicemq.protocol.amqp010.codec.StructBuilder;
 import io.sluicemq.protocol.amqp010.codec.StructType;
+import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +24,6 @@ public record TransferHeader(byte[] bytes, EncodedStruct delivery, EncodedStruct
     static final int NON_PERSISTENT = 1;
     static final int PERSISTENT = 2;
     static final String JMS_TYPE = "x-jms-type";
-    static final String GROUP_ID = "JMSXGroupID";
 
     /** The offset of a struct's packing flags, after its size and type code. */
     private static final int FLAGS_OFFSET = 6;
@@ -119,11 +122,33 @@ public record TransferHeader(byte[] bytes, EncodedStruct delivery, EncodedStruct
     }
 
     public @Nullable String group() {
-        return headers().get(GROUP_ID) instanceof String group ? group : null;
+        return headers().get(JmsRules.GROUP_ID) instanceof String group ? group : null;
     }
 
     EncodedStruct replyTo() {
         return properties.struct("reply-to", StructType.REPLY_TO);
+    }
+
+    /** Returns reply-to in the form that other protocols use, or null. */
+    @Nullable
+    String replyAddress() {
+        String address = QpidAddressConverter.toPlain(
+                new String(replyTo().binary("exchange"), UTF_8), new String(replyTo().binary("routing-key"), UTF_8));
+        return address.isEmpty() ? null : address;
+    }
+
+    /** Returns a String, a Binary if the ID is not valid UTF-8, or null. */
+    @Nullable
+    Object correlationId() {
+        String text = text("correlation-id");
+        return text == null || Arrays.equals(properties.binary("correlation-id"), text.getBytes(UTF_8))
+                ? text
+                : binary("correlation-id");
+    }
+
+    @Nullable
+    Binary binary(String field) {
+        return properties.has(field) ? new Binary(properties.binary(field)) : null;
     }
 
     /** Returns a delivery property in epoch milliseconds; 0 if it is absent. */

@@ -7,42 +7,39 @@ import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.api.value.Timestamp;
-import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.api.value.UnsignedLong;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
 import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
-import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import io.sluicemq.protocol.common.conversion.QpidBodyConverter;
-import java.nio.charset.StandardCharsets;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.time.Instant;
-import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /** Converts an AMQP 0-9-1 message to the protocol-neutral form. */
 public final class Amqp091ToPortableConverter {
 
     private static final String UUID_URN = "urn:uuid:";
     private static final int UUID_LENGTH = 36;
-    private static final long MAX_UINT = 0xFFFF_FFFFL;
 
-    private final Message message;
     private final BasicProperties basic;
-    private final Map<Property, Object> properties = new EnumMap<>(Property.class);
+    private final Map<Property, Object> properties;
     private final Map<String, Object> annotations = new LinkedHashMap<>();
     private final Map<String, Object> headers = new LinkedHashMap<>();
 
-    private Amqp091ToPortableConverter(Message message) {
-        this.message = message;
-        this.basic = BasicProperties.of(message.header());
+    /** @param properties the standard properties that have a field or a JMS header */
+    public Amqp091ToPortableConverter(BasicProperties basic, Map<Property, Object> properties) {
+        this.basic = basic;
+        this.properties = properties;
     }
 
-    /** Converts a message; never fails. */
-    public static PortableMessage of(Message message) {
-        return new Amqp091ToPortableConverter(message).read();
+    /** Returns whether the body consists of AMQP 1.0 sections. */
+    public static boolean isEncoded(BasicProperties basic) {
+        return MessageConversionConstants.AMQP_1_0_BODY.equals(basic.type());
     }
 
     /**
@@ -60,37 +57,24 @@ public final class Amqp091ToPortableConverter {
         return FieldValueConverter.instant(new Timestamp(value)) instanceof Instant time ? time : null;
     }
 
-    private PortableMessage read() {
+    /** Converts a message; never fails. */
+    public PortableMessage convert(Message message, @Nullable Integer priority) {
         basic.headers().forEach(this::mapHeader);
-        put(Property.MESSAGE_ID, id(basic.messageId(), MessageConversionConstants.MESSAGE_ID));
-        put(Property.CORRELATION_ID, id(basic.correlationId(), MessageConversionConstants.CORRELATION_ID));
-        put(Property.USER_ID, userId());
-        boolean encoded = MessageConversionConstants.AMQP_1_0_BODY.equals(basic.type());
-        put(Property.SUBJECT, text(encoded ? null : basic.type(), MessageConversionConstants.SUBJECT));
-        put(Property.REPLY_TO,
-                text(QpidAddressConverter.toPlain(basic.replyTo()), MessageConversionConstants.REPLY_TO));
-        put(Property.CONTENT_TYPE, text(basic.contentType(), MessageConversionConstants.CONTENT_TYPE));
-        put(Property.CONTENT_ENCODING, text(basic.contentEncoding(), MessageConversionConstants.CONTENT_ENCODING));
-        put(Property.REPLY_TO_GROUP_ID, text(null, MessageConversionConstants.REPLY_TO_GROUP_ID));
-        put(Property.CREATION_TIME, creationTime(basic));
-        readGroup();
+        properties.remove(Property.EXPIRY_TIME); // the time-to-live replaces it
+        properties.compute(Property.MESSAGE_ID, (_, text) -> id((String) text, MessageConversionConstants.MESSAGE_ID));
+        properties.compute(
+                Property.CORRELATION_ID, (_, text) -> id((String) text, MessageConversionConstants.CORRELATION_ID));
+        restore(Property.SUBJECT, MessageConversionConstants.SUBJECT);
+        restore(Property.REPLY_TO, MessageConversionConstants.REPLY_TO);
+        restore(Property.CONTENT_TYPE, MessageConversionConstants.CONTENT_TYPE);
+        restore(Property.CONTENT_ENCODING, MessageConversionConstants.CONTENT_ENCODING);
+        restore(Property.REPLY_TO_GROUP_ID, MessageConversionConstants.REPLY_TO_GROUP_ID);
+        JmsRules.removeGroupHeaders(headers, properties);
         annotate(PortableMessage.APP_ID, basic.appId());
         annotate(MessageConversionConstants.CLUSTER_ID, basic.clusterId());
         Body.Data data = new Body.Data(message.body());
-        Body body = encoded ? new Body.Encoded(data) : QpidBodyConverter.decode(data, properties, annotations);
-        return new PortableMessage(
-                basic.has(BasicProperty.PRIORITY) ? basic.priority() : null,
-                properties,
-                annotations,
-                headers,
-                message.format().deaths(message),
-                body);
-    }
-
-    private void put(Property property, Object value) {
-        if (value != null) {
-            properties.put(property, value);
-        }
+        Body body = isEncoded(basic) ? new Body.Encoded(data) : QpidBodyConverter.decode(data, properties, annotations);
+        return new PortableMessage(priority, properties, annotations, headers, message.format().deaths(message), body);
     }
 
     private void annotate(String name, String value) {
@@ -143,39 +127,10 @@ public final class Amqp091ToPortableConverter {
         }
     }
 
-    private Object userId() {
-        if (basic.userId() != null) {
-            return new Binary(basic.userId().getBytes(StandardCharsets.UTF_8));
-        }
-        return annotations.get(MessageConversionConstants.USER_ID) instanceof Binary
-                ? annotations.remove(MessageConversionConstants.USER_ID)
-                : null;
-    }
-
-    private String text(String text, String header) {
-        if (text == null && annotations.get(header) instanceof String longer) {
-            annotations.remove(header);
-            return longer;
-        }
-        return text;
-    }
-
-    private void readGroup() {
-        if (headers.get(MessageConversionConstants.GROUP_ID) instanceof String group) {
-            headers.remove(MessageConversionConstants.GROUP_ID);
-            properties.put(Property.GROUP_ID, group);
-        }
-        Object sequence = headers.get(MessageConversionConstants.GROUP_SEQUENCE);
-        long number =
-                switch (sequence) {
-                    case Integer value -> Integer.toUnsignedLong(value);
-                    case Long value -> value;
-                    case UnsignedInteger value -> value.value();
-                    case null, default -> -1;
-                };
-        if (number >= 0 && number <= MAX_UINT) {
-            headers.remove(MessageConversionConstants.GROUP_SEQUENCE);
-            properties.put(Property.GROUP_SEQUENCE, new UnsignedInteger.OfInt(number));
+    /** Restores an absent property from the header that carries it. */
+    private void restore(Property property, String header) {
+        if (!properties.containsKey(property) && annotations.get(header) instanceof String) {
+            properties.put(property, annotations.remove(header));
         }
     }
 }

@@ -7,14 +7,11 @@ final class MessageConversionConstants {
     static final String MESSAGE_ID = "x-message-id";
 
     static final String CORRELATION_ID = "x-correlation-id";
-    static final String USER_ID = "x-user-id";
     static final String SUBJECT = "x-subject";
     static final String REPLY_TO = "x-reply-to";
     static final String CONTENT_TYPE = "x-content-type";
     static final String CONTENT_ENCODING = "x-content-encoding";
     static final String REPLY_TO_GROUP_ID = "x-reply-to-group-id";
-    static final String GROUP_ID = "JMSXGroupID";
-    static final String GROUP_SEQUENCE = "JMSXGroupSeq";
 
     /** The annotation for a property that exists only in AMQP 0-9-1. */
     static final String CLUSTER_ID = "x-basic-cluster-id";

@@ -13,6 +13,7 @@ import io.sluicemq.protocol.amqp091.codec.BasicProperty;
 import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import io.sluicemq.protocol.common.conversion.QpidBodyConverter;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
@@ -71,9 +72,9 @@ public final class PortableToAmqp091Converter {
         if (message.get(Property.CREATION_TIME) instanceof Instant time) {
             editor.set(BasicProperty.TIMESTAMP, FieldValueConverter.timestamp(time).epochSeconds());
         }
-        header(MessageConversionConstants.GROUP_ID, message.text(Property.GROUP_ID));
+        header(JmsRules.GROUP_ID, message.text(Property.GROUP_ID));
         if (message.get(Property.GROUP_SEQUENCE) instanceof UnsignedInteger.OfInt number) {
-            editor.setHeader(MessageConversionConstants.GROUP_SEQUENCE, (int) number.value());
+            editor.setHeader(JmsRules.GROUP_SEQUENCE, (int) number.value());
         }
         header(MessageConversionConstants.REPLY_TO_GROUP_ID, message.text(Property.REPLY_TO_GROUP_ID));
         return new Content(editor.build(), content.body());
@@ -146,7 +147,7 @@ public final class PortableToAmqp091Converter {
         if (text != null && FieldValueConverter.fitsShortString(text)) {
             editor.set(BasicProperty.USER_ID, text);
         } else {
-            editor.setHeader(MessageConversionConstants.USER_ID, user);
+            editor.setHeader(JmsRules.LONG_USER_ID, user);
         }
     }
 

@@ -2,16 +2,19 @@ package io.sluicemq.protocol.amqp10.message;
 
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Property;
+import io.sluicemq.api.value.Symbol;
+import io.sluicemq.protocol.common.jms.JmsMessageFormat;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads stored AMQP 1.0 messages that {@link Amqp10MessageParser} has validated. The header array holds the sections before
  * the body, except delivery-annotations; the body array holds the rest. Stateless.
  */
-public final class Amqp10MessageFormat implements MessageFormat {
+public final class Amqp10MessageFormat extends JmsMessageFormat<byte[]> {
 
     public static final Amqp10MessageFormat INSTANCE = new Amqp10MessageFormat();
 
@@ -38,26 +41,44 @@ public final class Amqp10MessageFormat implements MessageFormat {
     @Override
     public String originalExpiration(Message message) {
         byte[] header = message.header();
-        int list = EncodedValueReader.findSection(header, MessageSectionCode.HEADER);
-        int at = list < 0 ? -1 : EncodedValueReader.field(header, list, MessageSectionCode.TTL);
+        int at = fieldAt(header, MessageSectionCode.HEADER, MessageSectionCode.TTL);
         return at < 0 ? null : Long.toString(EncodedValueReader.integer(header, at));
     }
 
     @Override
-    public String group(Message message) {
-        byte[] header = message.header();
-        int list = EncodedValueReader.findSection(header, MessageSectionCode.PROPERTIES);
-        int at = list < 0 ? -1 : EncodedValueReader.field(header, list, MessageSectionCode.GROUP_ID);
-        return at < 0 ? null : EncodedValueReader.text(header, at);
+    protected byte[] view(byte[] header) {
+        return header;
     }
 
     @Override
-    public Object selectorValue(Message message, String identifier) {
-        return Amqp10SelectorFields.get(message, identifier);
+    protected @Nullable Object field(byte[] header, Property property) {
+        // The constants are in the order of the properties section (§3.2.4).
+        int at = fieldAt(header, MessageSectionCode.PROPERTIES, property.ordinal());
+        Object value = at < 0 ? null : Amqp10ValueDecoder.decode(header, at);
+        return value instanceof Symbol symbol ? symbol.name() : value;
     }
 
     @Override
-    public PortableMessage toPortable(Message message) {
-        return Amqp10ToPortableConverter.convert(message);
+    protected @Nullable Integer priority(byte[] header) {
+        int at = fieldAt(header, MessageSectionCode.HEADER, MessageSectionCode.PRIORITY);
+        return at < 0 ? null : (int) EncodedValueReader.integer(header, at);
+    }
+
+    @Override
+    protected @Nullable Object applicationHeader(byte[] header, String name) {
+        int map = EncodedValueReader.findSection(header, MessageSectionCode.APPLICATION_PROPERTIES);
+        int at = map < 0 ? -1 : EncodedValueReader.mapValue(header, map, name);
+        return at < 0 ? null : Amqp10ValueDecoder.decode(header, at);
+    }
+
+    @Override
+    protected PortableMessage convert(Message message, byte[] header, Map<Property, Object> properties) {
+        return new Amqp10ToPortableConverter(message, properties).convert(priority(header));
+    }
+
+    /** Returns the offset of a field in a section that is a list, or -1 if it is absent. */
+    private static int fieldAt(byte[] header, int section, int field) {
+        int list = EncodedValueReader.findSection(header, section);
+        return list < 0 ? -1 : EncodedValueReader.field(header, list, field);
     }
 }

@@ -1,7 +1,9 @@
 package io.sluicemq.protocol.amqp10.message;
 
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
@@ -30,6 +32,7 @@ public final class Amqp10MessageParser {
     static final byte[] JMS_DESTINATION = ascii("x-opt-jms-dest");
 
     private static final byte[] DUPLICATE_ID = ascii(DuplicateId.HEADER);
+    private static final byte[] JMS_USER_ID = ascii(JmsRules.USER_ID);
     private static final byte[] NO_BYTES = {};
 
     private final EncodedValueValidator validator = new EncodedValueValidator();
@@ -50,6 +53,7 @@ public final class Amqp10MessageParser {
     private int deliveryDelayAt;
     private int ccAt;
     private int destinationAt;
+    private int jmsUserIdAt;
     private boolean hasDuplicateId;
 
     static byte[] ascii(String text) {
@@ -103,6 +107,7 @@ public final class Amqp10MessageParser {
         deliveryDelayAt = -1;
         ccAt = -1;
         destinationAt = -1;
+        jmsUserIdAt = -1;
         hasDuplicateId = false;
         Arrays.fill(properties, -1);
         validator.begin(bytes, to);
@@ -292,6 +297,12 @@ public final class Amqp10MessageParser {
                 throw new MalformedMessageException("key in application-properties is not a string");
             }
             hasDuplicateId |= EncodedValueReader.isText(bytes, at, DUPLICATE_ID);
+            if (EncodedValueReader.isText(bytes, at, JMS_USER_ID)) {
+                if (jmsUserIdAt >= 0) {
+                    throw new MalformedMessageException("application-properties repeat the key " + JmsRules.USER_ID);
+                }
+                jmsUserIdAt = value;
+            }
             at = validator.itemEnd(value, end);
         }
         EncodedValueValidator.checkEnd(at, end);
@@ -335,6 +346,14 @@ public final class Amqp10MessageParser {
     public byte[] userId() {
         int at = properties[MessageSectionCode.USER_ID];
         return at < 0 ? null : EncodedValueReader.octets(bytes, at);
+    }
+
+    /** Checks the user-id, and the application property that Qpid JMS presents if there is no user-id. */
+    public boolean hasValidUserId(UserPrincipal user) {
+        Object claimed = userId() instanceof byte[] id
+                ? new String(id, StandardCharsets.UTF_8)
+                : jmsUserIdAt < 0 ? null : Amqp10ValueDecoder.decode(bytes, jmsUserIdAt);
+        return claimed == null || user.maySendAs(claimed.toString());
     }
 
     private String text(int field) {
@@ -395,16 +414,13 @@ public final class Amqp10MessageParser {
                 publisher);
         if (deliveryTimeAt >= 0) {
             message.notBefore(deliveryTimeMillis());
-        } else if (deliveryDelayAt >= 0 && deliveryDelayMillis() > 0) {
-            message.notBefore(saturatedAdd(nowMillis, deliveryDelayMillis()));
-        }
-        if (properties[MessageSectionCode.GROUP_ID] >= 0) {
-            message.group(groupId());
+        } else {
+            message.notBefore(JmsRules.deliverAfter(deliveryDelayMillis(), nowMillis));
         }
         if (hasDuplicateId) {
             message.duplicateId(DuplicateId.ofHeader(message.headers().get(DuplicateId.HEADER)));
         }
-        return message;
+        return message.group(groupId());
     }
 
     /** Returns a copy of the binary delivery annotation with this key, or null. */
@@ -446,10 +462,5 @@ public final class Amqp10MessageParser {
         }
         long left = Math.max(0, absoluteExpiryMillis() - nowMillis);
         return ttlMillis == NONE ? left : Math.min(left, ttlMillis);
-    }
-
-    private static long saturatedAdd(long nowMillis, long delayMillis) {
-        long time = nowMillis + delayMillis;
-        return time < 0 ? Long.MAX_VALUE : time;
     }
 }

@@ -5,80 +5,37 @@ import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Array;
-import io.sluicemq.api.value.Symbol;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.protocol.common.conversion.JmsMessageType;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
-import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Converts an AMQP 1.0 message to the protocol-neutral form. See docs/protocols/conversion.md for the mapping. */
 final class Amqp10ToPortableConverter {
 
     private static final String TEXT = "text/plain";
-    private static final Property[] PROPERTIES = Property.values();
 
     private final Message message;
-    private final byte[] header;
-    private final Map<Property, Object> properties = new EnumMap<>(Property.class);
-    private Map<String, Object> annotations = Map.of();
-    private Map<String, Object> headers = Map.of();
-    private Integer priority;
+    private final Map<Property, Object> properties;
+    private Map<String, Object> annotations;
+    private Map<String, Object> headers;
 
-    private Amqp10ToPortableConverter(Message message) {
+    Amqp10ToPortableConverter(Message message, Map<Property, Object> properties) {
         this.message = message;
-        this.header = message.header();
+        this.properties = properties;
+        int map = EncodedValueReader.findSection(message.header(), MessageSectionCode.MESSAGE_ANNOTATIONS);
+        this.annotations = map < 0 ? Map.of() : Amqp10ValueDecoder.decodeMap(message.header(), map);
+        this.headers = message.headers();
     }
 
-    static PortableMessage convert(Message message) {
-        return new Amqp10ToPortableConverter(message).read();
-    }
-
-    private PortableMessage read() {
-        int at = 0;
-        while (at < header.length) {
-            int section = EncodedValueReader.section(header, at);
-            int value = EncodedValueReader.end(header, at + 1);
-            switch (section) {
-                case MessageSectionCode.HEADER -> {
-                    boolean present = EncodedValueReader.field(header, value, MessageSectionCode.PRIORITY) >= 0;
-                    priority = present ? message.priority() : null;
-                }
-                case MessageSectionCode.MESSAGE_ANNOTATIONS ->
-                    annotations = Amqp10ValueDecoder.decodeMap(header, value);
-                case MessageSectionCode.PROPERTIES -> readProperties(value);
-                case MessageSectionCode.APPLICATION_PROPERTIES -> headers = Amqp10ValueDecoder.decodeMap(header, value);
-                default -> { /* body sections are stored separately */ }
-            }
-            at = EncodedValueReader.end(header, value);
-        }
+    PortableMessage convert(@Nullable Integer priority) {
         Body body = readBody();
         filterAnnotations();
-        return new PortableMessage(
-                priority,
-                properties,
-                annotations,
-                headers,
-                message.format().deaths(message),
-                body);
-    }
-
-    private void readProperties(int list) {
-        int items = EncodedValueReader.items(header, list);
-        int at = EncodedValueReader.firstItem(header, list);
-        for (int i = 0; i < items; i++) {
-            Object value = Amqp10ValueDecoder.decode(header, at);
-            if (value instanceof Symbol symbol) {
-                value = symbol.name();
-            }
-            if (value != null) {
-                properties.put(PROPERTIES[i], value);
-            }
-            at = EncodedValueReader.end(header, at);
-        }
+        return new PortableMessage(priority, properties, annotations, headers, message.format().deaths(message), body);
     }
 
     /** Drops dead-letter and stale routing annotations, and moves list and map headers back to the headers. */

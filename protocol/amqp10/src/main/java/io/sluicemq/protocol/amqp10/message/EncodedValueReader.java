@@ -195,6 +195,24 @@ final class EncodedValueReader {
         return -1;
     }
 
+    /** Like {@link #mapValue(byte[], int, byte[])} for a map whose keys are all strings. ASCII allocates nothing. */
+    static int mapValue(byte[] bytes, int map, String key) {
+        for (int i = 0; i < key.length(); i++) {
+            if (key.charAt(i) > 0x7F) {
+                return mapValue(bytes, map, key.getBytes(StandardCharsets.UTF_8));
+            }
+        }
+        int at = firstItem(bytes, map);
+        for (int left = items(bytes, map); left > 0; left -= 2) {
+            int value = end(bytes, at);
+            if (isAscii(bytes, content(bytes, at), value, key)) {
+                return value;
+            }
+            at = end(bytes, value);
+        }
+        return -1;
+    }
+
     // ---- sections
 
     static int section(byte[] bytes, int at) {

@@ -1,9 +1,11 @@
 package io.sluicemq.protocol.amqp10.message;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.CodePoint;
 import io.sluicemq.api.value.Timestamp;
 import io.sluicemq.api.value.UnsignedInteger;
@@ -82,6 +84,7 @@ final class ConversionPropertiesIT {
         for (PortableMessage.Property property : PortableMessage.Property.values()) {
             switch (property) {
                 case TO, EXPIRY_TIME -> assertThat(after.get(property)).isNull();
+                case USER_ID -> assertThat(after.get(property)).isEqualTo(ifShortText(before.get(property)));
                 case CREATION_TIME -> assertThat(seconds(after.get(property))).isEqualTo(seconds(before.get(property)));
                 default -> assertThat(after.get(property)).as("%s", property).isEqualTo(before.get(property));
             }
@@ -99,6 +102,12 @@ final class ConversionPropertiesIT {
                     data.bytes(), data.from(), data.from() + data.length()))
                     .isTrue();
         }
+    }
+
+    /** Any other user ID travels in a header, which the broker does not validate and so does not convert back. */
+    private static Object ifShortText(Object userId) {
+        return userId instanceof Binary(byte[] bytes) && bytes.length <= 255
+                && Arrays.equals(bytes, new String(bytes, UTF_8).getBytes(UTF_8)) ? userId : null;
     }
 
     private static Long seconds(Object time) {

@@ -180,13 +180,18 @@ public final class PacketReader {
 
     /** Decodes only the named property; returns null if it is absent. */
     public @Nullable Object findProperty(String name) {
+        return seekProperty(name) ? value(false) : null;
+    }
+
+    /** Moves to the value of a property; returns false if it is absent. */
+    public boolean seekProperty(String name) {
         for (int left = propertyCount(); left > 0; left--) {
             if (simpleStringEquals(name)) {
-                return value(false);
+                return true;
             }
             skipValue();
         }
-        return null;
+        return false;
     }
 
     /** Reads the rest of the range as the body of a StreamMessage. */

@@ -7,16 +7,15 @@ import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.UnsignedInteger;
+import io.sluicemq.protocol.artemis.codec.PacketReader;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import io.sluicemq.protocol.common.conversion.JmsMessageType;
-import io.sluicemq.protocol.artemis.codec.PacketReader;
-import java.time.Instant;
-import java.util.EnumMap;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.BiConsumer;
@@ -26,9 +25,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Converts between Core messages and the protocol-neutral form, as docs/protocols/core.md describes. Never fails. */
 final class CoreConverter {
-    static final String JMS_GROUP_SEQUENCE = "JMSXGroupSeq";
 
-    private static final String CORRELATION_ID = "JMSCorrelationID";
     private static final String NATIVE_MESSAGE_ID = "NATIVE_MESSAGE_ID";
 
     /** More than a Core header can hold, and less than {@link PacketReader} decodes. */
@@ -44,7 +41,7 @@ final class CoreConverter {
 
     private static final Map<Property, String> NAMES = Map.of(
             Property.SUBJECT, "JMSType",
-            Property.CORRELATION_ID, CORRELATION_ID,
+            Property.CORRELATION_ID, "JMSCorrelationID",
             Property.GROUP_ID, CoreHeader.GROUP_ID,
             Property.CONTENT_TYPE, "_AMQ_CONTENT_TYPE",
             Property.CONTENT_ENCODING, "JMS_AMQP_ContentEncoding",
@@ -52,40 +49,38 @@ final class CoreConverter {
 
     private CoreConverter() {}
 
-    static PortableMessage toPortable(Message message) {
-        CoreHeader header = new CoreHeader(message.header());
+    static PortableMessage toPortable(Message message, CoreHeader header, Map<Property, Object> properties) {
         Map<String, @Nullable Object> headers = header.properties();
-        Map<Property, Object> properties = takeProperties(headers);
+        headers.keySet().removeIf(name -> INTERNAL.contains(name) || DeadLetterHeaders.isHistory(name));
+        NAMES.values().forEach(headers::remove);
+        headers.remove(CoreHeader.GROUP_SEQUENCE);
+        headers.remove(CoreHeader.REPLY_TO);
+        JmsRules.removeGroupHeaders(headers, properties);
         Map<String, @Nullable Object> annotations = new LinkedHashMap<>();
-        if (header.jmsMessageId() instanceof String id) {
-            properties.put(Property.MESSAGE_ID, id);
-        }
-        if (header.group() instanceof String group) {
-            properties.put(Property.GROUP_ID, group);
-            headers.remove("JMSXGroupID");
-        }
-        if (header.timestamp() > 0) {
-            properties.put(Property.CREATION_TIME, Instant.ofEpochMilli(header.timestamp()));
-        }
-        if (header.expiration() > 0 && message.ttlMillis() != Message.NO_TTL) {
-            properties.put(Property.EXPIRY_TIME, Instant.ofEpochMilli(header.expiration()));
-        }
-        if (headers.remove(CoreHeader.REPLY_TO) instanceof String address) {
-            JmsDestination to = qualifiedReplyTo(header, address);
-            properties.put(Property.REPLY_TO, to.name());
-            annotations.put(PortableMessage.JMS_REPLY_TO, CoreDialect.kindOf(to));
+        if (replyTo(header) instanceof JmsDestination to) {
+            annotations.put(PortableMessage.JMS_REPLY_TO, to.kind());
         }
         CoreBodyConverter.Decoded content = CoreBodyConverter.decode(header, message.body());
-        annotations.put(PortableMessage.JMS_TYPE, content.type().code());
-        if (content.type() == JmsMessageType.OBJECT) {
-            properties.put(Property.CONTENT_TYPE, JmsMessageType.JAVA_OBJECT);
-        } else if (content.type() == JmsMessageType.TEXT) {
-            properties.putIfAbsent(Property.CONTENT_TYPE, "text/plain");
-        } else if (content.deflated()) {
+        content.type().declare(properties, annotations);
+        if (content.deflated()) {
             properties.put(Property.CONTENT_ENCODING, "deflate");
         }
         return new PortableMessage(header.priority(), properties, annotations, headers, message.deaths(),
                 content.body());
+    }
+
+    /** Returns a standard property that Core keeps among its own properties, or null. */
+    static @Nullable Object namedProperty(CoreHeader header, Property property) {
+        Object value = header.property(Objects.requireNonNull(NAMES.get(property)));
+        return value instanceof String || (value instanceof Binary && property == Property.CORRELATION_ID)
+                ? value
+                : null;
+    }
+
+    static @Nullable JmsDestination replyTo(CoreHeader header) {
+        return header.property(CoreHeader.REPLY_TO) instanceof String address
+                ? qualifiedReplyTo(header, address)
+                : null;
     }
 
     /** Returns the reply destination under the name that other protocols and linked brokers use. */
@@ -107,25 +102,6 @@ final class CoreConverter {
         return new JmsDestination(address, false, false);
     }
 
-    private static Map<Property, Object> takeProperties(Map<String, @Nullable Object> headers) {
-        Map<Property, Object> properties = new EnumMap<>(Property.class);
-        headers.keySet().removeIf(name -> INTERNAL.contains(name) || DeadLetterHeaders.isHistory(name));
-        if (headers.get(CORRELATION_ID) instanceof Binary id) {
-            properties.put(Property.CORRELATION_ID, id);
-        }
-        NAMES.forEach((property, name) -> {
-            if (headers.remove(name) instanceof String text) {
-                properties.put(property, text);
-            }
-        });
-        for (String name : List.of(JMS_GROUP_SEQUENCE, CoreHeader.GROUP_SEQUENCE)) {
-            if (headers.remove(name) instanceof Integer number) {
-                properties.put(Property.GROUP_SEQUENCE, new UnsignedInteger.OfInt(Integer.toUnsignedLong(number)));
-            }
-        }
-        return properties;
-    }
-
     static ForeignMessageCache.Converted<byte[]> fromPortable(Message message, PortableMessage portable) {
         Map<String, @Nullable Object> properties = new LinkedHashMap<>();
         BiConsumer<String, @Nullable Object> copy = (name, value) -> {
@@ -143,12 +119,12 @@ final class CoreConverter {
         if (portable.get(Property.GROUP_SEQUENCE) instanceof UnsignedInteger number) {
             properties.put(CoreHeader.GROUP_SEQUENCE, (int) number.value());
         }
-        if (portable.get(Property.USER_ID) instanceof Binary user) {
-            properties.put("_AMQ_VALIDATED_USER", new String(user.bytes(), UTF_8));
+        if (JmsRules.userName(portable.get(Property.USER_ID)) instanceof String user) {
+            properties.put(JmsRules.VALIDATED_USER, user);
         }
         if (portable.text(Property.REPLY_TO) instanceof String address) {
             int kind = portable.annotations().get(PortableMessage.JMS_REPLY_TO) instanceof Byte code ? code : 0;
-            properties.put(CoreHeader.REPLY_TO, CoreDialect.ARTEMIS.prefixed(CoreDialect.destination(address, kind)));
+            properties.put(CoreHeader.REPLY_TO, CoreDialect.ARTEMIS.prefixed(JmsDestination.ofKind(address, kind)));
         }
         properties.put(CoreHeader.ROUTING_TYPE, routingTypeOf(message));
         UUID id = toUuid(portable.get(Property.MESSAGE_ID), properties);
@@ -157,8 +133,8 @@ final class CoreConverter {
                 id,
                 CoreBodyConverter.codeOf(type),
                 message.durable(),
-                portable.get(Property.EXPIRY_TIME) instanceof Instant time ? time.toEpochMilli() : 0,
-                portable.get(Property.CREATION_TIME) instanceof Instant time ? time.toEpochMilli() : 0,
+                JmsRules.epochMillis(portable.get(Property.EXPIRY_TIME)),
+                JmsRules.epochMillis(portable.get(Property.CREATION_TIME)),
                 portable.jmsPriority(),
                 properties);
         return new ForeignMessageCache.Converted<>(header.bytes(), CoreBodyConverter.encode(type, portable.body()));

@@ -11,10 +11,6 @@ public enum CoreDialect {
     ARTEMIS("Artemis", "AMQ", "queue://", "topic://", "temp-queue://", "temp-topic://"),
     HORNETQ("HornetQ", "HQ", "jms.queue.", "jms.topic.", "jms.tempqueue.", "jms.temptopic.");
 
-    // The bits of a destination's kind, which equals its x-opt-jms-dest code.
-    private static final int TOPIC = 1;
-    private static final int TEMPORARY = 2;
-
     private final String product;
     private final String tag;
 
@@ -37,25 +33,17 @@ public enum CoreDialect {
     }
 
     public String prefixed(JmsDestination destination) {
-        return prefixes.get(kindOf(destination)) + destination.name();
+        return prefixes.get(destination.kind()) + destination.name();
     }
 
     /** Returns null if the address has none of this dialect's prefixes. */
     public @Nullable JmsDestination parse(String address) {
         for (int kind = 0; kind < prefixes.size(); kind++) {
             if (address.startsWith(prefixes.get(kind))) {
-                return destination(address.substring(prefixes.get(kind).length()), kind);
+                return JmsDestination.ofKind(address.substring(prefixes.get(kind).length()), kind);
             }
         }
         return null;
-    }
-
-    static byte kindOf(JmsDestination destination) {
-        return (byte) ((destination.topic() ? TOPIC : 0) | (destination.temporary() ? TEMPORARY : 0));
-    }
-
-    static JmsDestination destination(String name, int kind) {
-        return new JmsDestination(name, (kind & TOPIC) != 0, (kind & TEMPORARY) != 0);
     }
 
     /** Renames the reserved properties and the reply address for another dialect. */

@@ -2,10 +2,12 @@ package io.sluicemq.protocol.artemis.message;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.protocol.artemis.codec.MalformedPacketException;
 import io.sluicemq.protocol.artemis.codec.PacketReader;
 import io.sluicemq.protocol.artemis.codec.PacketWriter;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -88,6 +90,13 @@ public final class CoreHeader {
         return with(expiration(), properties);
     }
 
+    /** Applies {@link JmsRules#removeOtherUsers}. Encoding again also drops a repeated name that hides another user. */
+    CoreHeader withoutOtherUsers(UserPrincipal user) {
+        return propertyReader().seekProperty(JmsRules.VALIDATED_USER) || propertyReader().seekProperty(JmsRules.USER_ID)
+                ? with(expiration(), JmsRules.removeOtherUsers(properties(), user))
+                : this;
+    }
+
     public byte[] bytes() {
         return bytes;
     }
@@ -132,9 +141,13 @@ public final class CoreHeader {
 
     @Nullable
     String group() {
-        // HornetQ's setObjectProperty does not translate the JMS name.
-        Object group = property(GROUP_ID);
-        return (group == null ? property("JMSXGroupID") : group) instanceof String name ? name : null;
+        return property(GROUP_ID, JmsRules.GROUP_ID) instanceof String name ? name : null;
+    }
+
+    /** Falls back on the JMS name of a property, which HornetQ's setObjectProperty does not translate. */
+    @Nullable
+    Object property(String name, String jmsName) {
+        return property(name) instanceof Object value ? value : property(jmsName);
     }
 
     public @Nullable Object property(String name) {

@@ -1,17 +1,20 @@
 package io.sluicemq.protocol.artemis.message;
 
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.protocol.artemis.codec.MalformedPacketException;
 import io.sluicemq.protocol.artemis.codec.PacketReader;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.jms.JmsMessageFormat;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Reads messages whose header is a {@link CoreHeader}. */
-public final class CoreMessageFormat implements MessageFormat {
+public final class CoreMessageFormat extends JmsMessageFormat<CoreHeader> {
     public static final CoreMessageFormat INSTANCE = new CoreMessageFormat();
 
     private CoreMessageFormat() {}
@@ -40,32 +43,39 @@ public final class CoreMessageFormat implements MessageFormat {
     }
 
     @Override
-    public @Nullable Object selectorValue(Message message, String identifier) {
-        CoreHeader header = new CoreHeader(message.header());
-        return switch (identifier) {
-            case "JMSPriority" -> header.priority();
-            case "JMSDeliveryMode" -> message.durable() ? "PERSISTENT" : "NON_PERSISTENT";
-            case "JMSTimestamp" -> header.timestamp();
-            case "JMSMessageID" -> header.jmsMessageId();
-            case "JMSXGroupID" -> header.group();
-            case CoreConverter.JMS_GROUP_SEQUENCE ->
-                header.property(CoreHeader.GROUP_SEQUENCE) instanceof Integer number
-                        ? number
-                        : header.property(identifier);
-            case "JMSExpiration" -> MessageFormat.jmsExpiration(message, header.expiration());
-            case "AMQAddress" -> OutgoingCoreMessage.destinationOf(message.exchange(), message.routingKey()).name();
-            case "AMQSize", "HQSize" -> message.headerBytes() + message.bodyBytes();
-            default -> header.property(identifier);
+    protected CoreHeader view(byte[] header) {
+        return new CoreHeader(header);
+    }
+
+    @Override
+    protected @Nullable Object field(CoreHeader header, Property property) {
+        return switch (property) {
+            case MESSAGE_ID -> header.jmsMessageId();
+            case USER_ID -> JmsRules.userId(header.property(JmsRules.VALIDATED_USER, JmsRules.USER_ID));
+            case REPLY_TO -> CoreConverter.replyTo(header) instanceof JmsDestination to ? to.name() : null;
+            case EXPIRY_TIME -> JmsRules.time(header.expiration());
+            case CREATION_TIME -> JmsRules.time(header.timestamp());
+            case GROUP_ID -> header.group();
+            case GROUP_SEQUENCE ->
+                JmsRules.groupSequence(header.property(CoreHeader.GROUP_SEQUENCE, JmsRules.GROUP_SEQUENCE));
+            case SUBJECT, CORRELATION_ID, CONTENT_TYPE, CONTENT_ENCODING, REPLY_TO_GROUP_ID ->
+                CoreConverter.namedProperty(header, property);
+            case TO -> null;
         };
     }
 
     @Override
-    public @Nullable String group(Message message) {
-        return new CoreHeader(message.header()).group();
+    protected Integer priority(CoreHeader header) {
+        return header.priority();
     }
 
     @Override
-    public PortableMessage toPortable(Message message) {
-        return CoreConverter.toPortable(message);
+    protected @Nullable Object applicationHeader(CoreHeader header, String name) {
+        return header.property(name);
+    }
+
+    @Override
+    protected PortableMessage convert(Message message, CoreHeader header, Map<Property, Object> properties) {
+        return CoreConverter.toPortable(message, header, properties);
     }
 }

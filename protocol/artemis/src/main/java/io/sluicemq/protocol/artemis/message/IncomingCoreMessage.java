@@ -1,9 +1,11 @@
 package io.sluicemq.protocol.artemis.message;
 
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.protocol.artemis.codec.PacketReader;
 import io.sluicemq.protocol.artemis.codec.PacketWriter;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -30,14 +32,18 @@ public record IncomingCoreMessage(@Nullable String address, CoreHeader header, b
         return header.property(CoreHeader.ROUTING_TYPE) instanceof Byte type ? type : CoreHeader.UNSPECIFIED;
     }
 
+    /** Applies {@link JmsRules#removeOtherUsers}. */
+    public IncomingCoreMessage withoutOtherUsers(UserPrincipal user) {
+        CoreHeader checked = header.withoutOtherUsers(user);
+        return checked.bytes() == header.bytes() ? this : new IncomingCoreMessage(address, checked, body);
+    }
+
     public Message toMessage(String exchange, String routingKey, @Nullable Object publisher, long nowMillis) {
         long ttl = header.expiration() <= 0 ? Message.NO_TTL : Math.max(0, header.expiration() - nowMillis);
         Message message = new Message(
                 CoreMessageFormat.INSTANCE, exchange, routingKey, List.of(), header.bytes(), body, header.durable(),
                 header.priority(), ttl, publisher);
-        if (header.property(CoreHeader.SCHEDULED_DELIVERY) instanceof Number time && time.longValue() > nowMillis) {
-            message.notBefore(time.longValue());
-        }
+        message.notBefore(JmsRules.deliverAt(header.property(CoreHeader.SCHEDULED_DELIVERY), nowMillis));
         return message.group(header.group()).duplicateId(DuplicateId.ofHeader(header.property(DuplicateId.HEADER)));
     }
 }

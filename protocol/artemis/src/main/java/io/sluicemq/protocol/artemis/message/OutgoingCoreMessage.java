@@ -4,12 +4,12 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage.Body;
-import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.protocol.artemis.codec.PacketType;
+import io.sluicemq.protocol.artemis.codec.PacketWriter;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.connection.FramedBody;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
-import io.sluicemq.protocol.artemis.codec.PacketType;
-import io.sluicemq.protocol.artemis.codec.PacketWriter;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -56,7 +56,7 @@ public record OutgoingCoreMessage(CoreDialect dialect, byte[] header, Body.Data 
             if (dialect == CoreDialect.HORNETQ) {
                 properties.remove(CoreHeader.ROUTING_TYPE);
                 if (properties.remove(CoreHeader.GROUP_SEQUENCE) instanceof Integer sequence) {
-                    properties.put(CoreConverter.JMS_GROUP_SEQUENCE, sequence);
+                    properties.put(JmsRules.GROUP_SEQUENCE, sequence);
                 }
             }
             header = header.with(expiration, CoreDialect.ARTEMIS.translate(properties, dialect));
@@ -77,7 +77,7 @@ public record OutgoingCoreMessage(CoreDialect dialect, byte[] header, Body.Data 
             return;
         }
         DeadLetterEvent death = message.deaths().getFirst();
-        JmsDestination origin = destinationOf(
+        JmsDestination origin = JmsDestination.ofRoute(
                 death.exchange(), death.routingKeys().isEmpty() ? "" : death.routingKeys().getFirst());
         String address = dialect == CoreDialect.HORNETQ ? dialect.prefixed(origin) : origin.name();
         properties.put("_AMQ_ORIG_ADDRESS", address);
@@ -86,12 +86,6 @@ public record OutgoingCoreMessage(CoreDialect dialect, byte[] header, Body.Data 
         if (death.reason() == DeadLetterEvent.Reason.EXPIRED) {
             properties.put("_AMQ_ACTUAL_EXPIRY", death.firstTimeMillis());
         }
-    }
-
-    /** Returns the queue or topic to which a message with this route was sent. */
-    public static JmsDestination destinationOf(String exchange, String routingKey) {
-        boolean byKey = exchange.isEmpty() || exchange.equals(AddressOperations.TOPIC_EXCHANGE);
-        return new JmsDestination(byKey ? routingKey : exchange, !exchange.isEmpty(), false);
     }
 
     /** Returns the response to a forced delivery. Its priority of 0 puts it behind all messages in the client. */

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.common.conversion;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.message.PortableMessage.Property;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** The JMS message types, in the order of their {@link PortableMessage#JMS_TYPE} codes. */
@@ -21,6 +22,16 @@ public enum JmsMessageType {
 
     public byte code() {
         return (byte) ordinal();
+    }
+
+    /** Records this type in the portable form of a message from a JMS client. */
+    public void declare(Map<Property, Object> properties, Map<String, @Nullable Object> annotations) {
+        annotations.put(PortableMessage.JMS_TYPE, code());
+        if (this == OBJECT) {
+            properties.put(Property.CONTENT_TYPE, JAVA_OBJECT);
+        } else if (this == TEXT) {
+            properties.putIfAbsent(Property.CONTENT_TYPE, "text/plain");
+        }
     }
 
     /** Returns the type that the sender declared, or null. */

@@ -41,17 +41,16 @@ public final class QpidBodyConverter {
                 };
         if (value instanceof Map<?, ?> map) {
             properties.remove(Property.CONTENT_TYPE);
-            annotations.put(PortableMessage.JMS_TYPE, JmsMessageType.MAP.code());
+            JmsMessageType.MAP.declare(properties, annotations);
             return new Body.Fields(map, NOT_ENCODED);
         }
         if (value instanceof List<?> list) {
             properties.remove(Property.CONTENT_TYPE);
-            annotations.put(PortableMessage.JMS_TYPE, JmsMessageType.STREAM.code());
+            JmsMessageType.STREAM.declare(properties, annotations);
             return new Body.Elements(list, NOT_ENCODED);
         }
         if (type.equals(QPID_OBJECT)) {
-            properties.put(Property.CONTENT_TYPE, JmsMessageType.JAVA_OBJECT);
-            annotations.put(PortableMessage.JMS_TYPE, JmsMessageType.OBJECT.code());
+            JmsMessageType.OBJECT.declare(properties, annotations);
         }
         return data;
     }

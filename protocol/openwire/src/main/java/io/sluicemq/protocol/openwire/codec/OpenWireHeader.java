@@ -1,8 +1,10 @@
 package io.sluicemq.protocol.openwire.codec;
 
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
 import java.util.Arrays;
@@ -24,6 +26,8 @@ public final class OpenWireHeader {
 
     /** The dataStructure, targetConsumerId and compressed fields. */
     private static final int BEFORE_REDELIVERY_BYTES = 3;
+
+    private static final byte[] USER_ID_PROPERTY = ModifiedUtf8.encode(JmsRules.USER_ID);
 
     private final byte[] bytes;
     private final SessionMemberId producer;
@@ -262,6 +266,17 @@ public final class OpenWireHeader {
         return bytes[trailerAt() + BEFORE_REDELIVERY_BYTES - 1] != 0;
     }
 
+    /** Returns the userID field, which clients present as JMSXUserID in preference to a property of that name. */
+    public @Nullable String userId() {
+        return at(userIdAt()).string();
+    }
+
+    private int userIdAt() {
+        OpenWireReader in = at(trailerAt() + BEFORE_REDELIVERY_BYTES + Integer.BYTES);
+        in.skipBrokerPath();
+        return in.position() + Long.BYTES; // after arrival
+    }
+
     // ---- copies
 
     public OpenWireHeader withReplyTo(JmsDestination replyTo) {
@@ -270,6 +285,20 @@ public final class OpenWireHeader {
 
     public OpenWireHeader withProperties(Map<String, @Nullable Object> properties) {
         return replace(propertiesAt, trailerAt(), new OpenWireWriter().binary(PrimitiveCodec.encodeMap(properties)));
+    }
+
+    public OpenWireHeader withUserId(@Nullable String user) {
+        OpenWireReader old = at(userIdAt());
+        old.skipString();
+        return replace(userIdAt(), old.position(), new OpenWireWriter().string(user));
+    }
+
+    /** Applies {@link JmsRules#removeOtherUsers} to the userID field and the properties. */
+    public OpenWireHeader withoutOtherUsers(UserPrincipal user) {
+        OpenWireHeader header = userId() instanceof String claimed && !user.maySendAs(claimed) ? withUserId(null) : this;
+        return propertiesBytes() > 0 && propertyCodec().seek(USER_ID_PROPERTY)
+                ? header.withProperties(JmsRules.removeOtherUsers(properties(), user))
+                : header;
     }
 
     /** Replaces the producer number and the sequence in the message ID. */

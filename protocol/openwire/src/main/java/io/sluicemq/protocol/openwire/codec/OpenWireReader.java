@@ -85,7 +85,11 @@ public final class OpenWireReader {
     /** Skips a property name and returns whether it equals {@code name}. */
     boolean nameEquals(byte[] name) {
         int from = skip(uint16());
-        return Arrays.equals(bytes, from, position, name, 0, name.length);
+        int length = position - from;
+        // A client also decodes overlong sequences, which would otherwise hide a property from the broker.
+        return length > name.length && !ModifiedUtf8.isAscii(bytes, from, length)
+                ? Arrays.equals(ModifiedUtf8.encode(ModifiedUtf8.decode(bytes, from, length)), name)
+                : Arrays.equals(bytes, from, position, name, 0, name.length);
     }
 
     public @Nullable String string() {

@@ -75,14 +75,18 @@ public final class PrimitiveCodec {
     /** Returns one value of a map, or null. */
     @Nullable
     Object find(String name) {
-        byte[] encoded = ModifiedUtf8.encode(name);
+        return seek(ModifiedUtf8.encode(name)) ? read(1) : null;
+    }
+
+    /** Moves to the value of a map entry; returns false if it is absent. */
+    boolean seek(byte[] encodedName) {
         for (int left = in.int32(); left > 0; left--) {
-            if (in.nameEquals(encoded)) {
-                return read(1);
+            if (in.nameEquals(encodedName)) {
+                return true;
             }
             skipValue();
         }
-        return null;
+        return false;
     }
 
     private void skipValue() {

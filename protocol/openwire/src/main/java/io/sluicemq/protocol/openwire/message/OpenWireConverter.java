@@ -14,6 +14,7 @@ import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import io.sluicemq.protocol.common.conversion.JmsMessageType;
 import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
@@ -21,8 +22,6 @@ import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
 import io.sluicemq.protocol.openwire.codec.OpenWireType;
 import io.sluicemq.protocol.openwire.codec.OpenWireWriter;
 import io.sluicemq.protocol.openwire.codec.PrimitiveCodec;
-import java.time.Instant;
-import java.util.EnumMap;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -76,16 +75,10 @@ public final class OpenWireConverter {
         return headers;
     }
 
-    static PortableMessage toPortable(Message message) {
-        OpenWireHeader header = new OpenWireHeader(message.header());
-        Map<Property, Object> properties = readProperties(header, message);
+    static PortableMessage toPortable(Message message, OpenWireHeader header, Map<Property, Object> properties) {
         Map<String, @Nullable Object> headers = header.properties();
         headers.keySet().removeIf(DeadLetterHeaders::isHistory);
-        HEADERS.forEach((property, name) -> {
-            if (headers.get(name) instanceof String) {
-                put(properties, property, headers.remove(name));
-            }
-        });
+        JmsRules.moveToProperties(HEADERS, headers, properties);
         JmsMessageType type = TYPES.get(header.type() - OpenWireType.MESSAGE);
         Body body;
         try {
@@ -95,44 +88,12 @@ public final class OpenWireConverter {
             type = JmsMessageType.BYTES;
             body = new Body.Data(message.body());
         }
-        switch (type) {
-            case TEXT -> properties.putIfAbsent(Property.CONTENT_TYPE, "text/plain");
-            case OBJECT -> properties.put(Property.CONTENT_TYPE, JmsMessageType.JAVA_OBJECT);
-            default -> {}
-        }
         Map<String, @Nullable Object> annotations = new LinkedHashMap<>();
-        annotations.put(PortableMessage.JMS_TYPE, type.code());
+        type.declare(properties, annotations);
         if (header.replyTo() instanceof JmsDestination replyTo) {
-            properties.put(Property.REPLY_TO, replyTo.name());
-            annotations.put(PortableMessage.JMS_REPLY_TO,
-                    (byte) ((replyTo.temporary() ? 2 : 0) + (replyTo.topic() ? 1 : 0)));
+            annotations.put(PortableMessage.JMS_REPLY_TO, replyTo.kind());
         }
         return new PortableMessage(header.priority(), properties, annotations, headers, message.deaths(), body);
-    }
-
-    private static Map<Property, Object> readProperties(OpenWireHeader header, Message message) {
-        Map<Property, Object> properties = new EnumMap<>(Property.class);
-        put(properties, Property.MESSAGE_ID, header.messageId());
-        put(properties, Property.CORRELATION_ID, header.correlationId());
-        put(properties, Property.SUBJECT, header.jmsType());
-        put(properties, Property.GROUP_ID, header.group());
-        if (header.groupSequence() != 0) {
-            long sequence = Integer.toUnsignedLong(header.groupSequence());
-            properties.put(Property.GROUP_SEQUENCE, new UnsignedInteger.OfInt(sequence));
-        }
-        if (header.timestamp() > 0) {
-            properties.put(Property.CREATION_TIME, Instant.ofEpochMilli(header.timestamp()));
-        }
-        if (header.expiration() > 0 && message.ttlMillis() != Message.NO_TTL) {
-            properties.put(Property.EXPIRY_TIME, Instant.ofEpochMilli(header.expiration()));
-        }
-        return properties;
-    }
-
-    private static void put(Map<Property, Object> properties, Property property, @Nullable Object value) {
-        if (value != null) {
-            properties.put(property, value);
-        }
     }
 
     private static ForeignMessageCache.Converted<OpenWireHeader> fromPortable(Message message, PortableMessage source) {
@@ -145,12 +106,14 @@ public final class OpenWireConverter {
         out.string(source.text(Property.GROUP_ID));
         out.int32(source.get(Property.GROUP_SEQUENCE) instanceof UnsignedInteger number ? (int) number.value() : 0);
         out.string(text(source.get(Property.CORRELATION_ID))).bool(message.durable());
-        out.int64(millis(source.get(Property.EXPIRY_TIME)));
+        out.int64(JmsRules.epochMillis(source.get(Property.EXPIRY_TIME)));
         out.int8(source.jmsPriority());
-        out.destination(replyTo(source)).int64(millis(source.get(Property.CREATION_TIME)));
+        out.destination(replyTo(source)).int64(JmsRules.epochMillis(source.get(Property.CREATION_TIME)));
         out.string(source.text(Property.SUBJECT)).bool(body.length() > 0);
         out.binary(PrimitiveCodec.encodeMap(headers(source, type))).zeros(1 + OpenWireFrames.EMPTY_TRAILER_BYTES);
-        return new ForeignMessageCache.Converted<>(new OpenWireHeader(out.toBytes()), body);
+        OpenWireHeader header = new OpenWireHeader(out.toBytes());
+        String user = JmsRules.userName(source.get(Property.USER_ID));
+        return new ForeignMessageCache.Converted<>(user == null ? header : header.withUserId(user), body);
     }
 
     private static Map<String, @Nullable Object> headers(PortableMessage source, JmsMessageType type) {
@@ -188,9 +151,5 @@ public final class OpenWireConverter {
             case Binary binary -> "ID:AMQP_BINARY:" + HexFormat.of().withUpperCase().formatHex(binary.bytes());
             default -> id.toString();
         };
-    }
-
-    private static long millis(@Nullable Object time) {
-        return time instanceof Instant instant ? instant.toEpochMilli() : 0;
     }
 }

@@ -1,16 +1,19 @@
 package io.sluicemq.protocol.openwire.message;
 
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.FieldValueConverter;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.jms.JmsMessageFormat;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
 import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Reads messages whose header is an {@link OpenWireHeader}. */
-public final class OpenWireMessageFormat implements MessageFormat {
+public final class OpenWireMessageFormat extends JmsMessageFormat<OpenWireHeader> {
     public static final OpenWireMessageFormat INSTANCE = new OpenWireMessageFormat();
 
     private OpenWireMessageFormat() {}
@@ -40,29 +43,39 @@ public final class OpenWireMessageFormat implements MessageFormat {
     }
 
     @Override
-    public @Nullable Object selectorValue(Message message, String identifier) {
-        OpenWireHeader header = new OpenWireHeader(message.header());
-        return switch (identifier) {
-            case "JMSPriority" -> header.priority();
-            case "JMSDeliveryMode" -> message.durable() ? "PERSISTENT" : "NON_PERSISTENT";
-            case "JMSTimestamp" -> header.timestamp();
-            case "JMSExpiration" -> MessageFormat.jmsExpiration(message, header.expiration());
-            case "JMSMessageID" -> header.messageId();
-            case "JMSCorrelationID" -> header.correlationId();
-            case "JMSType" -> header.jmsType();
-            case "JMSXGroupID" -> header.group();
-            case "JMSXGroupSeq" -> header.groupSequence();
-            default -> header.property(identifier);
+    protected OpenWireHeader view(byte[] header) {
+        return new OpenWireHeader(header);
+    }
+
+    @Override
+    protected @Nullable Object field(OpenWireHeader header, Property property) {
+        return switch (property) {
+            case MESSAGE_ID -> header.messageId();
+            case USER_ID ->
+                JmsRules.userId(header.userId() instanceof String user ? user : header.property(JmsRules.USER_ID));
+            case SUBJECT -> header.jmsType();
+            case REPLY_TO -> header.replyTo() instanceof JmsDestination to ? to.name() : null;
+            case CORRELATION_ID -> header.correlationId();
+            case EXPIRY_TIME -> JmsRules.time(header.expiration());
+            case CREATION_TIME -> JmsRules.time(header.timestamp());
+            case GROUP_ID -> header.group();
+            case GROUP_SEQUENCE -> header.groupSequence() == 0 ? null : JmsRules.groupSequence(header.groupSequence());
+            case TO, CONTENT_TYPE, CONTENT_ENCODING, REPLY_TO_GROUP_ID -> null;
         };
     }
 
     @Override
-    public @Nullable String group(Message message) {
-        return new OpenWireHeader(message.header()).group();
+    protected Integer priority(OpenWireHeader header) {
+        return header.priority();
     }
 
     @Override
-    public PortableMessage toPortable(Message message) {
-        return OpenWireConverter.toPortable(message);
+    protected @Nullable Object applicationHeader(OpenWireHeader header, String name) {
+        return header.property(name);
+    }
+
+    @Override
+    protected PortableMessage convert(Message message, OpenWireHeader header, Map<Property, Object> properties) {
+        return OpenWireConverter.toPortable(message, header, properties);
     }
 }

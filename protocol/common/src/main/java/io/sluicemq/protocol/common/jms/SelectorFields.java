@@ -1,0 +1,104 @@
+package io.sluicemq.protocol.common.jms;
+
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Property;
+import io.sluicemq.api.value.Binary;
+import io.sluicemq.api.value.CodePoint;
+import io.sluicemq.api.value.FieldValueConverter;
+import io.sluicemq.api.value.Symbol;
+import io.sluicemq.api.value.Timestamp;
+import io.sluicemq.api.value.UnsignedInteger;
+import io.sluicemq.api.value.UnsignedLong;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import java.math.BigDecimal;
+import java.time.Instant;
+import java.util.HexFormat;
+import java.util.Objects;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/** The one table of selector identifiers (Jakarta Messaging §3.8.1.1). Any other name is an application header. */
+final class SelectorFields {
+
+    private SelectorFields() {}
+
+    /** Implements {@link MessageFormat#selectorValue}. */
+    static <H> @Nullable Object get(JmsMessageFormat<H> format, Message message, String identifier) {
+        H header = format.view(message.header());
+        return switch (identifier) {
+            case "JMSMessageID" -> messageId(format.field(header, Property.MESSAGE_ID));
+            case "JMSCorrelationID" -> id(format.field(header, Property.CORRELATION_ID));
+            case "JMSType" -> format.field(header, Property.SUBJECT);
+            case "JMSPriority" ->
+                Objects.requireNonNullElse(format.priority(header), PortableMessage.DEFAULT_JMS_PRIORITY);
+            case "JMSDeliveryMode" -> message.durable() ? "PERSISTENT" : "NON_PERSISTENT";
+            case "JMSTimestamp" -> JmsRules.epochMillis(format.field(header, Property.CREATION_TIME));
+            case "JMSExpiration" -> expiration(message, format.field(header, Property.EXPIRY_TIME));
+            case JmsRules.USER_ID, JmsRules.VALIDATED_USER -> JmsRules.userName(format.field(header, Property.USER_ID));
+            case JmsRules.GROUP_ID -> format.field(header, Property.GROUP_ID) instanceof String group
+                    ? group
+                    : comparable(format.applicationHeader(header, identifier));
+            // Values of 2^31 and above wrap to negative, as in the JMS clients.
+            case JmsRules.GROUP_SEQUENCE -> format.field(header, Property.GROUP_SEQUENCE) instanceof UnsignedInteger n
+                    ? (Object) (int) n.value()
+                    : comparable(format.applicationHeader(header, identifier));
+            case "AMQAddress" -> address(message);
+            case "AMQSize", "HQSize" -> message.headerBytes() + message.bodyBytes();
+            default -> comparable(format.applicationHeader(header, identifier));
+        };
+    }
+
+    /** A JMSMessageID always starts with {@code ID:} (§3.4.3). */
+    private static @Nullable Object messageId(@Nullable Object id) {
+        return id instanceof String text && !text.startsWith("ID:") ? "ID:AMQP_NO_PREFIX:" + text : id(id);
+    }
+
+    /** Adds the type prefix of the AMQP JMS mapping (§3.2.1.1) to an ID that is not a string. */
+    private static @Nullable Object id(@Nullable Object id) {
+        return switch (id) {
+            case UnsignedLong number -> "ID:AMQP_ULONG:" + number;
+            case UUID uuid -> "ID:AMQP_UUID:" + uuid;
+            case Binary binary -> "ID:AMQP_BINARY:" + HexFormat.of().withUpperCase().formatHex(binary.bytes());
+            case null, default -> id;
+        };
+    }
+
+    /**
+     * Returns epoch milliseconds, or 0 if the message has no time-to-live. The value is null while it is unknown,
+     * because the sender set only a time-to-live and no queue has the message.
+     */
+    private static @Nullable Long expiration(Message message, @Nullable Object declared) {
+        if (message.ttlMillis() == Message.NO_TTL) {
+            return 0L;
+        }
+        if (JmsRules.epochMillis(declared) > 0) {
+            return JmsRules.epochMillis(declared);
+        }
+        return message.publishedMillis() == 0 ? null : message.publishedMillis() + message.ttlMillis();
+    }
+
+    /** Qpid JMS 0-x sends to a queue through {@code amq.direct}. */
+    private static String address(Message message) {
+        return message.exchange().equals("amq.direct") && !message.routingKey().isEmpty()
+                ? message.routingKey()
+                : JmsDestination.ofRoute(message.exchange(), message.routingKey()).name();
+    }
+
+    /** Converts a value to the closest JMS type. A value without one, such as a list, matches no comparison. */
+    private static @Nullable Object comparable(@Nullable Object value) {
+        return switch (value) {
+            case String text -> text;
+            case UnsignedInteger.OfByte number -> (short) number.value();
+            case UnsignedInteger.OfShort number -> (int) number.value();
+            case UnsignedInteger.OfInt number -> number.value();
+            case UnsignedLong(long bits) -> bits >= 0 ? (Object) bits : (Object) ((bits >>> 1) * 2.0);
+            case BigDecimal number -> number.doubleValue();
+            case Instant time -> time.toEpochMilli();
+            case Timestamp time -> comparable(FieldValueConverter.instant(time));
+            case Symbol _,UUID _,CodePoint _ -> FieldValueConverter.toField(value, 1);
+            case null, default -> value;
+        };
+    }
+}
