@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp010;
 
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaSession;
@@ -11,14 +12,16 @@ import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
 import io.sluicemq.protocol.amqp010.codec.StructBuilder;
 import io.sluicemq.protocol.amqp010.codec.StructType;
+import io.sluicemq.protocol.common.connection.TransactionalPublisher;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Translates a session's dtx commands to XA requests (spec, class dtx). Work outside a branch is not transactional. */
 @LoopOwned
-final class DtxCommands {
+final class DtxCommands implements TransactionalPublisher {
 
     private final Amqp010Session session;
     private @Nullable XaSession xa;
@@ -39,6 +42,12 @@ final class DtxCommands {
     @Nullable
     XaId current() {
         return xa == null ? null : xa.current();
+    }
+
+    /** Requires a {@link #current} branch. */
+    @Override
+    public int publish(Message message) {
+        return xa().publish(Objects.requireNonNull(current()), message);
     }
 
     void execute(long id, EncodedStruct command) {

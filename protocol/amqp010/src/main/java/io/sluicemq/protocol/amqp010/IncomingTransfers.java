@@ -7,7 +7,6 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.session.XaId;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
@@ -17,7 +16,6 @@ import io.sluicemq.protocol.amqp010.message.Amqp010MessageFormat;
 import io.sluicemq.protocol.amqp010.message.TransferHeader;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
-import io.sluicemq.protocol.common.consumer.SessionTransaction;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
 import java.util.List;
@@ -149,17 +147,8 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
         }
         TransferCompletion completion =
                 new TransferCompletion(transfer.id(), transfer.fields().number("accept-mode") == 0);
-        SessionTransaction<Amqp010Subscription> transaction = outgoing.transaction();
-        int queues;
-        if (session.dtx().current() instanceof XaId xid) {
-            onPublished(message);
-            queues = session.dtx().xa().publish(xid, message);
-        } else if (transaction == null) {
-            queues = publish(message, completion);
-        } else {
-            onPublished(message);
-            queues = transaction.publish(message);
-        }
+        DtxCommands dtx = session.dtx();
+        int queues = publish(message, completion, dtx.current() == null ? outgoing.transaction() : dtx);
         if (queues < 0) {
             session.fail(transfer.id(), refusal(queues, message));
         } else if (queues == 0 && !transfer.header().delivery().has("discard-unroutable")) {

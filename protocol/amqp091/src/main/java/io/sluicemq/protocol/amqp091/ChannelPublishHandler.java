@@ -218,18 +218,14 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
 
     private void send(Message message) {
         SessionTransaction<ChannelConsumer> transaction = channel.transaction();
-        int queues;
-        if (transaction != null) {
-            producer.onPublished(message);
-            queues = transaction.publish(message);
+        PublishCompletion completion =
+                confirms == null || transaction != null ? null : new PublishCompletion(this, confirms.nextSequence());
+        int queues = producer.publish(message, completion, transaction);
+        if (completion == null) {
             confirmImmediately(queues);
-        } else if (confirms != null) {
-            PublishCompletion completion = new PublishCompletion(this, confirms.nextSequence());
-            queues = producer.publish(message, completion);
+        } else {
             completion.unroutable = failsAsUnroutable(queues);
             completion.seal();
-        } else {
-            queues = producer.publish(message, null);
         }
         if (queues > 0) {
             return;

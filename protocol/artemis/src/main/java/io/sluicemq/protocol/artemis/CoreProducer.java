@@ -64,13 +64,7 @@ final class CoreProducer extends ParkingProducer {
     int send(Message message, @Nullable Completion completion) {
         sentMessages++;
         lastMessageBytes = message.sizeBytes();
-        int queues;
-        if (session.transaction.includesSends()) {
-            onPublished(message);
-            queues = session.transaction.publish(message);
-        } else {
-            queues = publish(message, completion);
-        }
+        int queues = publish(message, completion, session.transaction.includesSends() ? session.transaction : null);
         if (connection.inbound().hasAlarm()) {
             connection.inbound().onPublishedDuringAlarm(message.sizeBytes(), connection.settings().windowBytes());
         }

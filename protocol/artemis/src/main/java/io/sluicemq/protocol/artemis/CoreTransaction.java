@@ -4,17 +4,17 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.connection.TransactionalPublisher;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** A session's uncommitted sends and acknowledgements. The clients also implement CLIENT_ACKNOWLEDGE as a commit. */
 @LoopOwned
-final class CoreTransaction {
+final class CoreTransaction implements TransactionalPublisher {
     private final CoreSession session;
 
     private BrokerSession.@Nullable Transaction work;
@@ -46,8 +46,8 @@ final class CoreTransaction {
         return work;
     }
 
-    /** Returns the same values as {@link ProducerOperations#publish}. */
-    int publish(Message message) {
+    @Override
+    public int publish(Message message) {
         return session.xa.current() instanceof XaId xid
                 ? session.xa.branches().publish(xid, message)
                 : work().publish(message);

@@ -214,13 +214,7 @@ final class OpenWireProducer extends ParkingProducer {
     }
 
     private void publishOne(Message message, @Nullable TransactionKey transaction, @Nullable Completion completion) {
-        int queues;
-        if (transaction == null) {
-            queues = publish(message, completion);
-        } else {
-            onPublished(message);
-            queues = dispatcher.transactions().publish(transaction, message);
-        }
+        int queues = publish(message, completion, dispatcher.transactions().publisher(transaction));
         if (queues >= 0) {
             return;
         }

@@ -5,13 +5,13 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
+import io.sluicemq.protocol.common.connection.TransactionalPublisher;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.ControlTransaction;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.LocalKey;
@@ -53,12 +53,14 @@ final class OpenWireTransactions {
         return local == null || local.failure != null ? null : local;
     }
 
-    /** Returns the same values as {@link ProducerOperations#publish}. */
-    int publish(TransactionKey key, Message message) {
-        if (key instanceof XaKey(XaId xid)) {
-            return xa().publish(xid, message);
-        }
-        return active(key) instanceof LocalWork local ? local.work.publish(message) : 0;
+    /** Returns null for no transaction. A transaction whose commit is going to fail discards its messages. */
+    @Nullable
+    TransactionalPublisher publisher(@Nullable TransactionKey key) {
+        return switch (key) {
+            case null -> null;
+            case XaKey(XaId xid) -> message -> xa().publish(xid, message);
+            case LocalKey _ -> active(key) instanceof LocalWork local ? local : _ -> 0;
+        };
     }
 
     /** @param restore takes the deliveries back if the transaction does not commit */
@@ -160,12 +162,17 @@ final class OpenWireTransactions {
         }
     }
 
-    private final class LocalWork {
+    private final class LocalWork implements TransactionalPublisher {
         private final List<Runnable> restores = new ArrayList<>(0);
         private final BrokerSession.Transaction work = connection.session().beginTransaction(this::rollback);
 
         /** Not null once the transaction has been rolled back. */
         private @Nullable String failure;
+
+        @Override
+        public int publish(Message message) {
+            return work.publish(message);
+        }
 
         void rollback(String reason) {
             if (failure == null) {

@@ -87,16 +87,17 @@ public abstract class ParkingProducer extends Producer {
 
     // ---- publishing
 
-    /** Calls {@link ProducerOperations#publish}. The caller seals the completion. */
-    public final int publish(Message message, @Nullable Completion completion) {
-        onPublished(message);
-        return connection.session().producers().publish(message, completion, this);
-    }
-
-    /** Records a publish that does not pass through {@link #publish}, such as one in a transaction. */
-    public final void onPublished(Message message) {
+    /**
+     * Publishes in a transaction or, if that is null, with {@link ProducerOperations#publish}. The caller seals the
+     * completion, to which a transaction adds no steps.
+     */
+    public final int publish(
+            Message message, @Nullable Completion completion, @Nullable TransactionalPublisher transaction) {
         targets.count(message.exchange(), message.routingKey());
         connection.inbound().onPublished();
+        return transaction == null
+                ? connection.session().producers().publish(message, completion, this)
+                : transaction.publish(message);
     }
 
     /** Explains a negative result of a publish. */

@@ -4,9 +4,9 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.connection.TransactionalPublisher;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * tracks the deliveries to restore on rollback and the messages to return on commit.
  */
 @LoopOwned
-public final class SessionTransaction<C extends @Nullable Object> {
+public final class SessionTransaction<C extends @Nullable Object> implements TransactionalPublisher {
 
     private record PendingAck<C extends @Nullable Object>(long tag, Delivery delivery, C consumer) {}
 
@@ -36,7 +36,7 @@ public final class SessionTransaction<C extends @Nullable Object> {
         this.transaction = session.beginTransaction(onTimeout);
     }
 
-    /** Returns the same values as {@link ProducerOperations#publish}. */
+    @Override
     public int publish(Message message) {
         return transaction.publish(message);
     }
