@@ -23,7 +23,7 @@ class SupportTableTest {
             # Protocol support
 
             This table is generated from the [contract suite](../../CONTRIBUTING.md#the-contract-suite), which runs the same tests
-            with each real client. Every build tests each "Yes". For connection settings, see [clients](clients.md).
+            with each real client. The full build tests each "Yes". For connection settings, see [clients](clients.md).
 
             """;
 
