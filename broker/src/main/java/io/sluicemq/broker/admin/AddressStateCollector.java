@@ -13,7 +13,7 @@ import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.Queue.ConsumerSample;
+import io.sluicemq.broker.queue.QueueGauges.ConsumerSample;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.session.SessionRegistry;
@@ -74,7 +74,7 @@ public final class AddressStateCollector {
     private record QueueSample(Queue queue, List<ConsumerSample> consumers) {
 
         static QueueSample of(Queue queue) {
-            return new QueueSample(queue, queue.consumers());
+            return new QueueSample(queue, queue.gauges().consumers());
         }
     }
 
@@ -400,7 +400,7 @@ public final class AddressStateCollector {
         Map<Object, Long> settledBefore = new HashMap<>();
         before.consumers().forEach(each -> settledBefore.put(each.identity(), each.settledMessages()));
         double seconds = SAMPLE_INTERVAL_NANOS / 1e9;
-        List<ConsumerState> consumers = queue.consumers().stream()
+        List<ConsumerState> consumers = queue.gauges().consumers().stream()
                 .map(now -> new ConsumerState(
                         now.connection(), now.tag(), now.unsettledMessages(),
                         (now.settledMessages() - settledBefore.getOrDefault(now.identity(), now.settledMessages()))
@@ -408,9 +408,10 @@ public final class AddressStateCollector {
                         measure(now)))
                 .collect(Collectors.toList());
         return new QueueState(
-                queue.name(), queue.ready(), queue.delayed(), queue.unsettled(), queue.slowConsumerSettings(),
+                queue.name(), queue.gauges().ready(), queue.gauges().delayed(), queue.gauges().unsettled(),
+                queue.slowConsumerSettings(),
                 consumers,
-                queue.isPausedByOperator());
+                queue.consumers().isPausedByOperator());
     }
 
     private static ConsumerLag measure(ConsumerSample sample) {

@@ -14,7 +14,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.memory.ResourceAlarm;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.Queue.ConsumerSample;
+import io.sluicemq.broker.queue.QueueGauges.ConsumerSample;
 import io.sluicemq.broker.queue.QueueStatistics;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.routing.Binding;
@@ -52,7 +52,7 @@ final class AdminViewMapper {
     }
 
     static QueueView view(QueueDescriptor info, Queue queue) {
-        QueueStatistics stats = queue.statistics();
+        QueueStatistics stats = queue.gauges().statistics();
         CapacityAccount account = queue.account();
         return new QueueView(
                 info, stats.readyMessages(), stats.readyBytes(), stats.unsettledMessages(),

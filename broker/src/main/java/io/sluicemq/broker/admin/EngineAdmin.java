@@ -249,7 +249,7 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<List<ConsumerView>> consumers(Collection<QueueDescriptor> selected) {
-        return onQueues(selected, (info, queue) -> queue.consumers().stream()
+        return onQueues(selected, (info, queue) -> queue.gauges().consumers().stream()
                 .map(sample -> AdminViewMapper.consumer(info, sample))
                 .toList())
                 .thenApply(lists -> lists.stream().flatMap(List::stream).toList());
@@ -351,7 +351,7 @@ public final class EngineAdmin implements BrokerAdmin {
         if (proxy == null) {
             throw new OperationRejectedException(host(virtualHost).noQueue(queue));
         }
-        return traffic(List.of(proxy.home()), history -> history.ofQueue(proxy.queue().traffic()));
+        return traffic(List.of(proxy.home()), history -> history.ofQueue(proxy.queue().gauges().traffic()));
     }
 
     private CompletableFuture<List<TrafficSample>> traffic(

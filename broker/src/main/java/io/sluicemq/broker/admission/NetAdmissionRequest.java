@@ -6,7 +6,6 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.ArrayList;
@@ -111,7 +110,7 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
     private void subtractDeadLetters() {
         Map<ExchangeUsageCharge, Integer> copies = new LinkedHashMap<>();
         for (QueueEntry entry : deadLetteredEntries()) {
-            allowOverdraft(((QueueContext) entry.owner()).account(), entry.windowBytes());
+            allowOverdraft(entry.owner().account(), entry.windowBytes());
             if (entry.charge() instanceof ExchangeUsageCharge charge) {
                 copies.merge(charge, 1, Integer::sum);
             }
@@ -140,7 +139,7 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
     private void subtractRemovedEntries() {
         Map<ExchangeUsageCharge, Integer> removedCopies = new LinkedHashMap<>();
         for (QueueEntry entry : removedEntries()) {
-            CapacityAccount account = ((QueueContext) entry.owner()).account();
+            CapacityAccount account = entry.owner().account();
             if (changes.containsKey(account) || changes.containsKey(account.parent())) {
                 add(account, -entry.windowBytes(), -1);
                 transferredEntries.add(entry);

@@ -2,10 +2,10 @@ package io.sluicemq.broker.bridge;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.bridge.BridgeConsumerHandle;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgeConsumerTarget;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
@@ -50,8 +50,8 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
                 return;
             }
             consumer = queue.links().open(spec, client);
-            response.complete(queue.loop(), queue.subscribe(consumer.consumer()), this);
-            queue.startDeliveries(consumer.consumer());
+            response.complete(queue.loop(), queue.consumers().subscribe(consumer.consumer()), this);
+            queue.consumers().startDeliveries(consumer.consumer());
         });
     }
 
@@ -106,18 +106,18 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
 
     @Override
     public void limit(long deliveries) {
-        proxy.run(loop, () -> queue.limit(consumer.consumer(), deliveries));
+        proxy.run(loop, () -> queue.consumers().limit(consumer.consumer(), deliveries));
     }
 
     @Override
     public void drain(Callback<Void> callback) {
-        request(callback, response -> queue.drain(
+        request(callback, response -> queue.consumers().drain(
                 consumer.consumer(), () -> consumer.afterDeliveries(() -> response.done(queue.loop(), null))));
     }
 
     @Override
     public void written(long bytes) {
-        proxy.run(loop, () -> queue.onWritten(consumer.consumer(), bytes));
+        proxy.run(loop, () -> queue.consumers().onWritten(consumer.consumer(), bytes));
     }
 
     @Override

@@ -221,7 +221,7 @@ final class BridgeQueue {
         host.table().bindingsToQueue(name).forEach(this::unbind);
         proxy.run(loop, () -> {
             Queue queue = proxy.queue();
-            if (queue.ready() + queue.delayed() + queue.unsettled() == 0) {
+            if (queue.gauges().ready() + queue.gauges().delayed() + queue.gauges().unsettled() == 0) {
                 queue.remove();
             }
         });

@@ -330,12 +330,12 @@ public final class CheckpointCoordinator {
                     if (queue == null) {
                         break;
                     }
-                    snapshot = queue.snapshot();
+                    snapshot = queue.persistence().snapshot();
                     if (snapshot != null && queue.hasPrepared()) {
                         queue.prepared().snapshot(held -> chunks.add(xaChunk(held)));
                     }
-                    if (snapshot != null && queue.needsTombstone()) {
-                        byte[] record = queue.tombstone().encode();
+                    if (snapshot != null && queue.persistence().needsTombstone()) {
+                        byte[] record = queue.persistence().tombstone().encode();
                         chunks.add(chunk(1 + Integer.BYTES + record.length)
                                 .put(CheckpointChunkType.TOPOLOGY).putInt(record.length).put(record).flip());
                     } else if (snapshot != null && queue.hasLinks()) {

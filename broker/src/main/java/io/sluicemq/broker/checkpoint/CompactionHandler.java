@@ -82,7 +82,7 @@ public final class CompactionHandler implements CompactionListener {
                 byQueue.forEach((id, positions) -> {
                     Queue queue = context.queuesById.get(id);
                     if (queue != null) {
-                        queue.findPositions(from, to, positions::contains,
+                        queue.persistence().findPositions(from, to, positions::contains,
                                 position -> candidates.keep((int) indexes.get(position)));
                     }
                 });
@@ -136,7 +136,7 @@ public final class CompactionHandler implements CompactionListener {
                 for (Long id : ids) {
                     Queue queue = context.queuesById.get(id);
                     if (queue != null) {
-                        queue.move(from, to, newPositions::get, context.journal()::moved);
+                        queue.persistence().move(from, to, newPositions::get, context.journal()::moved);
                     }
                 }
                 context.loop.send(home, () -> onLoopDone(moves::markApplied));

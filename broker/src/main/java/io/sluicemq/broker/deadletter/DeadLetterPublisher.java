@@ -18,6 +18,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.settings.DeferralQueue;
 import java.util.ArrayDeque;
 import java.util.Arrays;
@@ -72,10 +73,39 @@ public final class DeadLetterPublisher {
                 "virtual host '" + host.name() + "'", true);
     }
 
-    public void send(
-            Queue queue, Message message, DeadLetterEvent.Reason reason, String description, long position, int share,
-            Completion completion) {
-        pending.addLast(new SourceMessage(queue, message, reason, description, position, share, completion, true));
+    public DeadLetterSink sinkFor(Queue queue) {
+        return new DeadLetterSink() {
+            @Override
+            public void deadLetter(
+                    Message message, DeadLetterEvent.Reason reason, String description, long position, int share,
+                    Completion completion) {
+                send(new SourceMessage(queue, message, reason, description, position, share, completion, true));
+            }
+
+            @Override
+            public boolean hasBlockedDeadLetters() {
+                return !pendingWrites.isEmpty() || !admission.blockedRequests(queue).isEmpty();
+            }
+
+            @Override
+            public int blockedDeadLetters() {
+                return router.heldCount(queue) + (admission.isIdle() ? 0 : admission.blockedRequests(queue).size());
+            }
+
+            @Override
+            public long blockedDeadLetterBytes() {
+                return router.heldBytes(queue) + blockedBytes.getOrDefault(queue, 0L);
+            }
+
+            @Override
+            public boolean releaseDeadLetterCapacity(long bytes) {
+                return uncharge(queue, queue.account(), bytes) > 0;
+            }
+        };
+    }
+
+    private void send(SourceMessage message) {
+        pending.addLast(message);
         if (sending) {
             // Re-entrant call: the outer call publishes this message, which avoids recursion.
             return;
@@ -95,21 +125,6 @@ public final class DeadLetterPublisher {
         router.retryAll();
     }
 
-    /** Whether dead-lettering from the queue is waiting for address or journal capacity. */
-    public boolean isBlocked(Queue queue) {
-        return !pendingWrites.isEmpty() || !admission.blockedRequests(queue).isEmpty();
-    }
-
-    /** The number of the queue's messages waiting for a target or its capacity. */
-    public int blockedCount(Queue queue) {
-        return router.heldCount(queue) + (admission.isIdle() ? 0 : admission.blockedRequests(queue).size());
-    }
-
-    /** The size of the queue's messages waiting for journal capacity or, unless uncharged, for address capacity. */
-    public long blockedBytes(Queue queue) {
-        return router.heldBytes(queue) + blockedBytes.getOrDefault(queue, 0L);
-    }
-
     public AdmissionController admission() {
         return admission;
     }
@@ -120,7 +135,7 @@ public final class DeadLetterPublisher {
      *
      * @param full the account that needs capacity: the queue's, or another that its messages are charged to
      */
-    public long uncharge(Queue queue, CapacityAccount full, long bytes) {
+    private long uncharge(Queue queue, CapacityAccount full, long bytes) {
         long freed = 0;
         for (BlockedRequest each : admission.blockedRequests(queue)) {
             boolean exceeds = full.isExceeded();
@@ -382,7 +397,7 @@ public final class DeadLetterPublisher {
             source.queue().onDeadLettered(source.message());
         }
         if (source.position() != BrokerJournal.NONE) {
-            long position = source.queue().completeDeadLetter(source.position());
+            long position = source.queue().persistence().completeDeadLetter(source.position());
             source.queue().journal().recordRemoval(position, source.share(), source.completion());
             return;
         }

@@ -219,7 +219,7 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
 
     private void keep(SourceMessage source, RoutingTable<QueueProxy> table) {
         heldOf(source.queue(), table).addUndeliverable(source.withoutCompletion());
-        source.queue().recordDeadLetter(source.position(), source.completion());
+        source.queue().persistence().recordDeadLetter(source.position(), source.completion());
     }
 
     /** Routes a dead letter again, ahead of those that have not been submitted. */

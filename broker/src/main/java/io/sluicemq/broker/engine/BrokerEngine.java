@@ -21,6 +21,8 @@ import io.sluicemq.broker.admin.AdminMessageFactory;
 import io.sluicemq.broker.admin.BlockingEpisodeRecorder;
 import io.sluicemq.broker.admin.EngineAdmin;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
+import io.sluicemq.broker.bridge.BridgeQueueRegistry;
+import io.sluicemq.broker.bridge.InDoubtQuery;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.checkpoint.CheckpointCoordinator;
 import io.sluicemq.broker.checkpoint.CompactionHandler;
@@ -32,8 +34,6 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.DuplicateIdStore;
-import io.sluicemq.broker.bridge.BridgeQueueRegistry;
-import io.sluicemq.broker.bridge.InDoubtQuery;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.memory.ResourceAlarm;
 import io.sluicemq.broker.metrics.BrokerCounters;
@@ -116,7 +116,7 @@ public final class BrokerEngine implements BridgeBroker {
         queueIds.add(1 + (store == null ? 0 : store.recovery().highestQueueId()));
         for (String name : config.virtualHosts()) {
             VirtualHost host = newHost(name, config);
-            loops.forEach(loop -> host.effects(loop.index()).open());
+            loops.forEach(loop -> host.shard(loop.index()).open());
             register(host);
         }
         if (store != null) {
@@ -152,7 +152,7 @@ public final class BrokerEngine implements BridgeBroker {
             if (!hosts.containsKey(name)) {
                 VirtualHost host = newHost(name, config.withAddressSettings(settings).withVirtualHostLimits(limits));
                 for (LoopContext context : contexts) {
-                    context.loop.execute(host.effects(context.loop.index())::open);
+                    context.loop.execute(host.shard(context.loop.index())::open);
                 }
                 register(host);
             }

@@ -100,7 +100,7 @@ public record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
     /** Registers a recovered queue and restores its messages. Call on the queue's loop. */
     public void restore(RecoveredMessages recovered) {
         register();
-        queue.restore(recovered);
+        queue.persistence().restore(recovered);
     }
 
     /** Starts a recovered queue after all queues are restored. Call on the queue's loop. */

@@ -3,6 +3,7 @@ package io.sluicemq.broker.memory;
 import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.QueueGauges;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -69,14 +70,15 @@ public final class LargestHolders {
     }
 
     private static String describe(Queue queue) {
-        List<Queue.ConsumerSample> consumers = queue.consumers();
+        List<QueueGauges.ConsumerSample> consumers = queue.gauges().consumers();
         String unacknowledged = consumers.stream()
                 .filter(each -> each.unsettledMessages() > 0)
-                .max(Comparator.comparingInt(Queue.ConsumerSample::unsettledMessages))
+                .max(Comparator.comparingInt(QueueGauges.ConsumerSample::unsettledMessages))
                 .map(each -> ", consumer '" + each.tag() + "' of " + each.connection() + " holds "
                         + each.unsettledMessages())
                 .orElse("");
-        return queue.ready() + " ready, " + queue.delayed() + " scheduled, " + queue.unsettled()
+        return queue.gauges().ready() + " ready, " + queue.gauges().delayed() + " scheduled, "
+                + queue.gauges().unsettled()
                 + " unacknowledged, consumers: " + consumers.size() + unacknowledged;
     }
 }

@@ -1,16 +1,19 @@
 package io.sluicemq.broker.memory;
 
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import java.util.Collection;
 
 /** Accounts for one loop's message memory and reports it to the {@link MemoryBudget}. Owned by that loop. */
 @LoopOwned
-public final class LoopMemoryTracker {
+public final class LoopMemoryTracker implements QueueMemoryAccounting {
 
     private static final long REPORT_THRESHOLD_BYTES = 64L << 10;
     private static final long MIN_SHARE_BYTES = 4096;
@@ -48,6 +51,7 @@ public final class LoopMemoryTracker {
         return budget;
     }
 
+    @Override
     public UnackedAllowance.Pool unackedPool() {
         return unackedPool;
     }
@@ -74,7 +78,38 @@ public final class LoopMemoryTracker {
         adjust(-bytes, -MemoryBudget.largePart(bytes));
     }
 
+    @Override
+    public void retain(Message message) {
+        charge(message.isShared() ? Message.ENTRY_BYTES : message.sizeBytes());
+    }
+
+    @Override
+    public void releaseUnretained(Message message) {
+        if (message.isShared() && message.releaseShare()) {
+            release(message.sizeBytes());
+        }
+    }
+
+    @Override
+    public void release(Message message) {
+        if (!message.isShared()) {
+            release(message.sizeBytes());
+            return;
+        }
+        release(Message.ENTRY_BYTES);
+        releaseUnretained(message);
+    }
+
+    @Override
+    public OutputHold holdOutput(Object client, Message message, boolean retained) {
+        byte[] content = message.headerBytes() > message.bodyBytes() ? message.header() : message.body();
+        return budget.unsent().hold(
+                client instanceof UnsentMessageBudget.Receiver receiver ? receiver : null,
+                content, message.sizeBytes(), retained);
+    }
+
     /** Adjusts usage that does not belong to large messages. */
+    @Override
     public void adjust(long deltaBytes) {
         adjust(deltaBytes, 0);
     }
@@ -96,11 +131,13 @@ public final class LoopMemoryTracker {
     }
 
     /** Whether broker-wide usage exceeds half the budget. */
+    @Override
     public boolean isTight() {
         return tight;
     }
 
     /** Whether broker-wide usage exceeds the alarm threshold, so that queues must page out. */
+    @Override
     public boolean isLow() {
         return low;
     }
@@ -132,11 +169,13 @@ public final class LoopMemoryTracker {
     }
 
     /** The bytes of ready messages that each queue may keep in memory before paging. */
+    @Override
     public long maxResidentBytes() {
         return Math.max(MIN_RESIDENT_BYTES, residentShareBytes());
     }
 
     /** The same limit without its minimum. During an alarm, a queue pages out before its producers are blocked. */
+    @Override
     public long maxResidentBytesWhenLow() {
         return Math.min(residentShareBytes(), holders.maxResidentBytes());
     }

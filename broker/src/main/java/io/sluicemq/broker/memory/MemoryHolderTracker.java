@@ -61,7 +61,7 @@ public final class MemoryHolderTracker {
     /** Returns this loop's queues and connections that use the most message memory. */
     public List<ResourceHolderView> largestInMemory() {
         LargestHolders largest = new LargestHolders();
-        queues.forEach(queue -> largest.add(queue, queue.memoryBytes() + queue.presettledBytes()));
+        queues.forEach(queue -> largest.add(queue, queue.gauges().memoryBytes() + queue.gauges().presettledBytes()));
         sessionsInMemory.accept(largest);
         return largest.list();
     }
@@ -99,7 +99,7 @@ public final class MemoryHolderTracker {
 
     /** Marks a growing queue immediately, because a fast producer could use up the reserve before the next scan. */
     public void onEnqueued(Queue queue) {
-        if (alarm && !queue.isRemoved() && queue.memoryBytes() > shareBytes()) {
+        if (alarm && !queue.isRemoved() && queue.gauges().memoryBytes() > shareBytes()) {
             mark(queue, true);
         }
     }
@@ -126,8 +126,8 @@ public final class MemoryHolderTracker {
     private void markQueues(long share) {
         for (Queue queue : queues) {
             // An empty queue may keep an allocated index, which no consumer could release.
-            long held = queue.account().usedMessages() == 0 ? 0 : queue.memoryBytes();
-            mark(queue, held + queue.presettledBytes() > share);
+            long held = queue.account().usedMessages() == 0 ? 0 : queue.gauges().memoryBytes();
+            mark(queue, held + queue.gauges().presettledBytes() > share);
         }
     }
 

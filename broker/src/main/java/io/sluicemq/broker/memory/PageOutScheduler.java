@@ -33,7 +33,8 @@ public final class PageOutScheduler implements Runnable {
 
     /** Largest first, so that small queues can stay in memory if that frees enough. */
     void addLargestFirst(Collection<Queue> queues) {
-        queues.stream().filter(Queue::needsPageOut).sorted(Comparator.comparingLong(Queue::residentBytes).reversed())
+        queues.stream().filter(Queue::needsPageOut)
+                .sorted(Comparator.comparingLong((Queue each) -> each.gauges().residentBytes()).reversed())
                 .forEach(pending::add);
         if (!pending.isEmpty()) {
             schedule();

@@ -3,13 +3,14 @@ package io.sluicemq.broker.metrics;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.broker.queue.context.QueueCounters;
 import io.sluicemq.broker.queue.pending.RemovalCounts;
 import java.util.EnumMap;
 import java.util.Map;
 
 /** One loop's share of each {@link Counter}, owned by that loop. A share may be negative; the sum is not. */
 @SuppressWarnings("EnumOrdinal") // an EnumMap would box on every publish
-public final class LoopCounters {
+public final class LoopCounters implements QueueCounters {
 
     private static final Counter[] COUNTERS = Counter.values();
 
@@ -24,6 +25,7 @@ public final class LoopCounters {
         values[counter.ordinal()]--;
     }
 
+    @Override
     public void add(Counter counter, long delta) {
         values[counter.ordinal()] += delta;
     }
@@ -36,7 +38,7 @@ public final class LoopCounters {
         return values[counter.ordinal()];
     }
 
-    /** Counts messages that left a queue. */
+    @Override
     public void addRemoved(RemovalReason reason, long messages) {
         removals.add(reason, messages);
         if (reason == RemovalReason.RING) {
@@ -48,7 +50,7 @@ public final class LoopCounters {
         return removals.get(reason);
     }
 
-    /** Counts a message that was dropped instead of dead-lettered. */
+    @Override
     public void addDropped(DeadLetterEvent.Reason reason) {
         increment(switch (reason) {
             case MAX_LENGTH -> Counter.DROPPED_BY_LIMIT;

@@ -45,7 +45,7 @@ public final class LoopMetrics {
             (int) counters.removed(RemovalReason.ACKNOWLEDGED), (int) counters.get(Counter.READY_MESSAGES),
             (int) counters.get(Counter.UNSETTLED_MESSAGES), (int) counters.get(Counter.PARKED_MESSAGES)});
         this.confirmMetrics = new ConfirmMetrics(loop);
-        this.slowConsumers = new SlowConsumerReporter(loop, events);
+        this.slowConsumers = new SlowConsumerReporter(loop, counters, events);
     }
 
     /** Returns this loop's share of the counters, including the values that its components keep themselves. */

@@ -1,12 +1,14 @@
 package io.sluicemq.broker.metrics;
 
 import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.context.QueueContext;
+import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerListener;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
@@ -15,7 +17,7 @@ import org.slf4j.LoggerFactory;
 
 /** Counts and logs one loop's slow consumers. Logging is rate-limited because clients can trigger it at will. */
 @LoopOwned
-public final class SlowConsumerReporter {
+public final class SlowConsumerReporter implements SlowConsumerListener {
 
     /** A session with a description for log lines: its name, user, protocol and client product. */
     public interface DescribedSession {
@@ -26,19 +28,17 @@ public final class SlowConsumerReporter {
     private static final Logger LOG = LoggerFactory.getLogger(SlowConsumerReporter.class);
 
     private final Loop loop;
+    private final LoopCounters counters;
     private final RecentEventBuffer events;
     private final long[] byAction = new long[SlowConsumerEvent.Action.values().length];
     private final LogRateLimiter found = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 50);
     private final LogRateLimiter ended = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 50);
     private final LogRateLimiter cycled = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
 
-    SlowConsumerReporter(Loop loop, RecentEventBuffer events) {
+    SlowConsumerReporter(Loop loop, LoopCounters counters, RecentEventBuffer events) {
         this.loop = loop;
+        this.counters = counters;
         this.events = events;
-    }
-
-    public void count(SlowConsumerEvent.Action action) {
-        byAction[action.ordinal()]++;
     }
 
     /** The number of detections that led to this action. */
@@ -46,7 +46,14 @@ public final class SlowConsumerReporter {
         return byAction[action.ordinal()];
     }
 
-    public void slow(SlowConsumerEvent consumer, SlowConsumerEvent.Action action) {
+    @Override
+    public void onSlow(SlowConsumerEvent consumer, SlowConsumerEvent.Action action) {
+        counters.increment(Counter.SLOW_CONSUMERS);
+        counters.increment(Counter.SLOW_CONSUMERS_FOUND);
+        byAction[action.ordinal()]++;
+        if (action == SlowConsumerEvent.Action.DISCONNECT || action == SlowConsumerEvent.Action.DISCONNECT_AND_KEEP) {
+            counters.increment(Counter.CONSUMERS_DISCONNECTED);
+        }
         events.add(
                 BrokerEvent.Kind.SLOW_CONSUMER, consumer.virtualHost(), consumer.queue(),
                 subject(consumer) + " is too slow: " + String.join(", ", consumer.exceeded()) + "; "
@@ -58,7 +65,9 @@ public final class SlowConsumerReporter {
                 consumer.others() == 0 ? "" : ", other consumers: " + consumer.others(), describe(action));
     }
 
-    public void ended(SlowConsumerEvent consumer, SlowConsumerEvent.EndReason end) {
+    @Override
+    public void onSlowEnded(SlowConsumerEvent consumer, SlowConsumerEvent.EndReason end) {
+        counters.decrement(Counter.SLOW_CONSUMERS);
         LogEvent.CONSUMER_RECOVERED.log(LOG, ended, loop.nanoTime(), "Slow consumer cleared: {} after {} ms: {}",
                 subject(consumer), consumer.sinceMillis(),
                 switch (end) {
@@ -69,7 +78,8 @@ public final class SlowConsumerReporter {
                 });
     }
 
-    public void cycled(QueueContext queue, long messages, long bytes, long sinceMillis, long shortfallMessages,
+    @Override
+    public void onRingDrops(QueueState queue, long messages, long bytes, long sinceMillis, long shortfallMessages,
             long shortfallBytes) {
         LogEvent.OLDEST_MESSAGES_DROPPED.log(LOG, cycled, loop.nanoTime(),
                 "Dropped oldest messages from full {}: {} messages, {} bytes in {} ms; avoiding this needs"

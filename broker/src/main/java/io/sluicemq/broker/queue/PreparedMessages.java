@@ -3,15 +3,10 @@ package io.sluicemq.broker.queue;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.checkpoint.RecoveredHolds;
-import io.sluicemq.broker.queue.dispatch.AckHandler;
-import io.sluicemq.broker.queue.dispatch.ConsumerTimeoutMonitor;
-import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.PreparedSend;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
-import io.sluicemq.broker.queue.index.ReadyMessages;
-import io.sluicemq.broker.queue.pending.DequeueHandler;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -37,22 +32,12 @@ public final class PreparedMessages {
     /** @param recovered whether this queue, instead of a session, owns the capacity and the deliveries */
     private record Hold(List<PreparedSend> sends, List<QueueEntry> acknowledged, boolean reserved, boolean recovered) {}
 
-    private final Queue queue;
-    private final AckHandler acks;
-    private final DequeueHandler dequeue;
-    private final ConsumerTimeoutMonitor timeouts;
-    private final Runnable onRequeued;
+    private final QueueCoordinator queue;
     /** A branch has one hold for each session that took part in it. */
     private final Map<Long, List<Hold>> byBranch = new LinkedHashMap<>();
 
-    PreparedMessages(
-            Queue queue, AckHandler acks, DequeueHandler dequeue, ConsumerTimeoutMonitor timeouts,
-            Runnable onRequeued) {
+    PreparedMessages(QueueCoordinator queue) {
         this.queue = queue;
-        this.acks = acks;
-        this.dequeue = dequeue;
-        this.timeouts = timeouts;
-        this.onRequeued = onRequeued;
     }
 
     boolean isEmpty() {
@@ -61,11 +46,11 @@ public final class PreparedMessages {
 
     /** Takes over the records of promised messages; {@code reserved} is as for {@link Queue#enqueue}. */
     public void hold(long branch, List<CommittedMessage> messages, boolean reserved, List<QueueEntry> acknowledged) {
-        List<PreparedSend> sends = messages.stream().map(each -> new PreparedSend(each, queue.isJournaled())).toList();
+        List<PreparedSend> sends = messages.stream().map(each -> new PreparedSend(each, queue.durable)).toList();
         Hold hold = new Hold(sends, acknowledged, reserved, false);
         byBranch.computeIfAbsent(branch, _ -> new ArrayList<>(1)).add(hold);
-        acknowledged.forEach(timeouts::onSettled);
-        encode(branch, hold, queue.journal()::recordXa);
+        acknowledged.forEach(queue.consumerTimeouts::onSettled);
+        encode(branch, hold, queue.journal::recordXa);
     }
 
     /**
@@ -75,15 +60,15 @@ public final class PreparedMessages {
      */
     public void resolve(long branch, boolean commit, BiConsumer<List<CommittedMessage>, Boolean> enqueue) {
         List<Hold> holds = byBranch.remove(branch);
-        queue.markUsed();
-        if (queue.isJournaled()) {
-            queue.journal().recordXa(
+        queue.expiryTimer.restart();
+        if (queue.durable) {
+            queue.journal.recordXa(
                     new XaRecord.Resolved(branch, queue.id(), commit, queue.loop().currentTimeMillis()));
         }
         for (Hold hold : holds) {
             if (hold.recovered) {
-                hold.acknowledged.forEach(entry -> acks.settleRecovered(entry, commit));
-                onRequeued.run();
+                hold.acknowledged.forEach(entry -> queue.acks.settleRecovered(entry, commit));
+                queue.onRedeliveriesChanged();
             }
             if (commit) {
                 enqueue.accept(Collections.unmodifiableList(hold.sends), hold.reserved);
@@ -94,26 +79,26 @@ public final class PreparedMessages {
     }
 
     private void discard(Hold hold) {
-        queue.withdraw(Collections.unmodifiableList(hold.sends));
+        queue.overflow.withdraw(Collections.unmodifiableList(hold.sends));
         for (PreparedSend send : hold.sends) {
-            dequeue.removeFromJournal(send.location, send.share(), true, null);
+            queue.dequeue.removeFromJournal(send.location, send.share(), true, null);
             if (hold.recovered) {
-                dequeue.releaseAccounts(send.metadata().sizeBytes(), send.charge);
+                queue.dequeue.releaseAccounts(send.metadata().sizeBytes(), send.charge);
             }
         }
     }
 
     /** Counts the sends against the queue's limits again, and hides the acknowledged messages from consumers. */
-    void restore(RecoveredHolds recovered, ReadyMessages ready, OverflowPolicyHandler overflow) {
+    void restore(RecoveredHolds recovered) {
         recovered.byBranch().forEach((branch, hold) -> {
             byBranch.put(branch, List.of(new Hold(hold.sends(), new ArrayList<>(), true, true)));
             hold.sends().forEach(send -> queue.account().addUnreserved(send.metadata().sizeBytes(), 1));
-            overflow.restorePromise(Collections.unmodifiableList(hold.sends()));
+            queue.overflow.restorePromise(Collections.unmodifiableList(hold.sends()));
         });
         Map<Long, Long> branches = recovered.acknowledged();
-        for (int level = 0; level < ready.levels() && !branches.isEmpty(); level++) {
-            for (var each : ready.findRecovered(level, branches::containsKey).entrySet()) {
-                QueueEntry entry = acks.holdRecovered(level, each.getKey(), each.getValue());
+        for (int level = 0; level < queue.ready.levels() && !branches.isEmpty(); level++) {
+            for (var each : queue.ready.findRecovered(level, branches::containsKey).entrySet()) {
+                QueueEntry entry = queue.acks.holdRecovered(level, each.getKey(), each.getValue());
                 byBranch.get(branches.get(entry.position)).getFirst().acknowledged.add(entry);
             }
         }

@@ -1,6 +1,6 @@
 /**
- * A message queue. {@link io.sluicemq.broker.queue.Queue} is the entry point and wires together the parts in the
- * subpackages, none of which refers back to it.
+ * A message queue. {@link io.sluicemq.broker.queue.Queue} is the entry point. {@code QueueCoordinator} creates the parts
+ * in the subpackages, which share one {@code QueueState} and refer to neither class.
  *
  * <p>A message arrives through {@code enqueue}, waits in {@code pending} (possibly moved to the journal by {@code
  * paging}), and leaves through {@code dispatch} or {@code expiry}. Everything runs on the queue's event loop, except

@@ -45,7 +45,7 @@ final class ConsumerProxy implements ConsumerHandle {
     private void revoke(String reason) {
         session.consumers().removeConsumer(this);
         proxy.run(session.loop(), () -> {
-            if (proxy.queue().revoke(consumer)) {
+            if (proxy.queue().consumers().revoke(consumer)) {
                 consumer.send(proxy.queue().loop(), () -> target.onAccessRevoked(reason));
             }
         });
@@ -57,7 +57,7 @@ final class ConsumerProxy implements ConsumerHandle {
         CrossLoopCallback<Void> response = new CrossLoopCallback<>(session.loop(), callback);
         proxy.run(session.loop(), () -> {
             Queue queue = proxy.queue();
-            queue.cancel(consumer);
+            queue.consumers().cancel(consumer);
             if (queue.isRemoved()) {
                 // The queue was auto-deleted; respond only after the routing table reflects that.
                 consumer.afterDeliveries(() -> session.host().respondAfterRemoval(queue.loop(), response, null));
@@ -69,13 +69,13 @@ final class ConsumerProxy implements ConsumerHandle {
 
     @Override
     public void grant(int messages) {
-        proxy.run(session.loop(), () -> proxy.queue().grant(consumer, messages));
+        proxy.run(session.loop(), () -> proxy.queue().consumers().grant(consumer, messages));
     }
 
     @Override
     public void limit(long deliveries) {
         requireLimit();
-        proxy.run(session.loop(), () -> proxy.queue().limit(consumer, deliveries));
+        proxy.run(session.loop(), () -> proxy.queue().consumers().limit(consumer, deliveries));
     }
 
     @Override
@@ -84,7 +84,7 @@ final class ConsumerProxy implements ConsumerHandle {
         CrossLoopCallback<Void> response = new CrossLoopCallback<>(session.loop(), callback);
         proxy.run(session.loop(), () -> {
             Queue queue = proxy.queue();
-            queue.drain(consumer, () -> consumer.afterDeliveries(() -> response.done(queue.loop(), null)));
+            queue.consumers().drain(consumer, () -> consumer.afterDeliveries(() -> response.done(queue.loop(), null)));
         });
     }
 
@@ -100,7 +100,7 @@ final class ConsumerProxy implements ConsumerHandle {
         proxy.run(session.loop(), () -> {
             Queue queue = proxy.queue();
             if (delivery.origin() instanceof QueueEntry entry) {
-                queue.refuse(consumer, entry);
+                queue.consumers().refuse(consumer, entry);
             }
             response.done(queue.loop(), null);
         });
@@ -108,11 +108,11 @@ final class ConsumerProxy implements ConsumerHandle {
 
     @Override
     public void written(long bytes) {
-        proxy.run(session.loop(), () -> proxy.queue().onWritten(consumer, bytes));
+        proxy.run(session.loop(), () -> proxy.queue().consumers().onWritten(consumer, bytes));
     }
 
     @Override
     public void pause(PauseReason pause) {
-        proxy.run(session.loop(), () -> proxy.queue().pause(consumer, pause));
+        proxy.run(session.loop(), () -> proxy.queue().consumers().pause(consumer, pause));
     }
 }

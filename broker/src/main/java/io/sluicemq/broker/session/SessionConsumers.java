@@ -87,7 +87,7 @@ public final class SessionConsumers implements ConsumerOperations {
         proxy.run(context.loop, () -> {
             Queue queue = proxy.queue();
             BrokerError locked = session.topology().checkLock(queue);
-            BrokerError error = locked != null ? locked : queue.subscribe(consumer);
+            BrokerError error = locked != null ? locked : queue.consumers().subscribe(consumer);
             if (error != null) {
                 queue.loop().send(context.loop, () -> {
                     removeConsumer(handle);
@@ -95,7 +95,7 @@ public final class SessionConsumers implements ConsumerOperations {
                 });
             } else {
                 response.done(queue.loop(), handle);
-                queue.startDeliveries(consumer);
+                queue.consumers().startDeliveries(consumer);
             }
         });
     }
@@ -139,11 +139,11 @@ public final class SessionConsumers implements ConsumerOperations {
                 response.failed(queue.loop(), host.noQueue(name));
             } else if (session.topology().checkLock(queue) instanceof BrokerError locked) {
                 response.failed(queue.loop(), locked);
-            } else if (!settled && !session.isAdmin() && queue.unackedAtLimit(session) > 0) {
+            } else if (!settled && !session.isAdmin() && queue.consumers().unackedAtLimit(session) > 0) {
                 response.failed(queue.loop(), new BrokerError.LimitReached(
-                        "unacknowledged messages", name, host.name(), queue.unackedAtLimit(session)));
+                        "unacknowledged messages", name, host.name(), queue.consumers().unackedAtLimit(session)));
             } else {
-                queue.get(consumer, () -> response.done(queue.loop(), null));
+                queue.consumers().get(consumer, () -> response.done(queue.loop(), null));
             }
         });
     }

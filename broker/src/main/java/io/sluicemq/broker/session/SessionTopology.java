@@ -241,7 +241,7 @@ public final class SessionTopology implements TopologyOperations {
             CrossLoopCallback<Long> response = session.crossLoop(callback);
             proxy.run(context.loop, () -> {
                 Queue queue = proxy.queue();
-                long messages = queue.ready();
+                long messages = queue.gauges().ready();
                 BrokerError locked = checkLock(queue);
                 BrokerError error = locked != null ? locked : queue.removeIf(ifUnused, ifEmpty);
                 if (error != null) {
@@ -281,7 +281,7 @@ public final class SessionTopology implements TopologyOperations {
             CrossLoopCallback<Void> response = session.crossLoop(callback);
             proxy.run(context.loop, () -> {
                 Queue queue = proxy.queue();
-                queue.pauseDeliveries(paused);
+                queue.consumers().pauseDeliveries(paused);
                 response.complete(queue.loop(), queue.isRemoved() ? host.noQueue(name) : null, null);
             });
         }

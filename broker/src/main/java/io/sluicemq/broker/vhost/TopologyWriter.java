@@ -11,11 +11,13 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.recovery.RecoveredQueue;
 import io.sluicemq.broker.recovery.RecoveredVirtualHost;
@@ -391,13 +393,14 @@ public final class TopologyWriter {
         if (!owned) {
             nextLoop = (nextLoop + 1) % contexts.length;
         }
-        Queue queue = new Queue(
-                spec, options, host.name(), owned ? session : null, context.loop, host.effects(context.loop.index()),
-                host.newAccount(spec, context.loop));
+        long id = home.journal() == null ? 0 : host.newQueueId();
+        boolean durable = id != 0 && options.durable() && !owned;
+        CapacityAccount account = host.newAccount(spec, context.loop);
+        Queue queue = new Queue(new QueueDefinition(spec, options, id, durable, owned ? session : null, account),
+                host.shard(context.loop.index()));
         queue.configure(host.settings());
         TopologyRecord record = null;
-        if (home.journal() != null && options.durable() && !owned) {
-            queue.enableJournaling(host.newQueueId());
+        if (durable) {
             record = declared(queue, user.name());
             // Journal the queue before it becomes routable: recovery discards messages for unknown queues.
             if (!home.journal().tryAppend(record)) {
@@ -411,8 +414,6 @@ public final class TopologyWriter {
                 host.postpone(() -> declareQueue(session, spec, options, bound, response));
                 return;
             }
-        } else if (home.journal() != null) {
-            queue.enablePaging(host.newQueueId());
         }
         QueueProxy proxy = new QueueProxy(queue, context, user.name());
         switch (published.get().addQueue(spec.name(), proxy)) {
@@ -564,12 +565,11 @@ public final class TopologyWriter {
     private QueueProxy recreate(RecoveredQueue each) {
         LoopContext context = contexts[nextLoop];
         nextLoop = (nextLoop + 1) % contexts.length;
-        Queue queue = new Queue(
-                each.spec(), each.optionsWith(host.filters()), host.name(), null, context.loop,
-                host.effects(context.loop.index()),
-                host.newAccount(each.spec(), context.loop));
+        QueueOptions options = each.optionsWith(host.filters());
+        CapacityAccount account = host.newAccount(each.spec(), context.loop);
+        Queue queue = new Queue(new QueueDefinition(each.spec(), options, each.id(), true, null, account),
+                host.shard(context.loop.index()));
         queue.configure(host.settings());
-        queue.enableJournaling(each.id());
         return new QueueProxy(queue, context, each.declaredBy());
     }
 

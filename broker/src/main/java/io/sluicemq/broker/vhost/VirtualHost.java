@@ -62,7 +62,7 @@ public final class VirtualHost implements RoutingView {
     private final StreamMarkRegistry streamMarks = new StreamMarkRegistry(this);
     private final Set<TopologyListener> topologyListeners = new LinkedHashSet<>();
     private final LoopContext home;
-    private final VirtualHostQueueServices[] effects;
+    private final VirtualHostShard[] shards;
     private final LoopContext[] contexts;
     private final CreditRegistry[] credits;
     private final ConcurrentCounter routeWatchers = new ConcurrentCounter();
@@ -106,9 +106,9 @@ public final class VirtualHost implements RoutingView {
         this.queueIds = queueIds;
         this.contexts = contexts;
         this.credits = credits;
-        this.effects = new VirtualHostQueueServices[contexts.length];
+        this.shards = new VirtualHostShard[contexts.length];
         for (int i = 0; i < contexts.length; i++) {
-            effects[i] = new VirtualHostQueueServices(this, contexts[i]);
+            shards[i] = new VirtualHostShard(this, contexts[i]);
         }
         AddressLimits ownLimits = config.virtualHostLimits().get(name);
         this.account = new SnapshotRef<>(
@@ -277,7 +277,7 @@ public final class VirtualHost implements RoutingView {
     private void retryDeadLetters(Loop here) {
         if (routeWatchers.sum() > 0) {
             for (LoopContext context : contexts) {
-                here.send(context.loop, effects[context.loop.index()]::retryDeadLetters);
+                here.send(context.loop, shards[context.loop.index()]::retryDeadLetters);
             }
         }
     }
@@ -497,8 +497,8 @@ public final class VirtualHost implements RoutingView {
         return table.get();
     }
 
-    public VirtualHostQueueServices effects(int loopIndex) {
-        return effects[loopIndex];
+    public VirtualHostShard shard(int loopIndex) {
+        return shards[loopIndex];
     }
 
     /** Runs {@code task} on the topology's loop, after any postponed changes. */

@@ -153,7 +153,7 @@ class AddressModelTest {
 
         assertThat(client.consumes("a", 0).texts()).containsExactly("m8", "last");
         assertThat(client.depth("b")).isEqualTo(9);
-        assertThat(broker.queue("b").residentMessages()).isEqualTo(2);
+        assertThat(broker.queue("b").gauges().residentMessages()).isEqualTo(2);
     }
 
     @ParameterizedTest
@@ -175,7 +175,7 @@ class AddressModelTest {
         reload(limit(match, PAGE, 2));
         fill.run();
         assertThat(client.depth("a")).isEqualTo(12);
-        assertThat(broker.queue("a").residentMessages()).isLessThanOrEqualTo(2);
+        assertThat(broker.queue("a").gauges().residentMessages()).isLessThanOrEqualTo(2);
     }
 
     @Test

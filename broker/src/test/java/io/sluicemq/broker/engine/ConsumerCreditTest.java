@@ -298,7 +298,7 @@ class ConsumerCreditTest {
     @Test
     void shouldDrainPagedMessages() {
         TestConsumer consumer = consumesWhatWaitsInTheLog(20);
-        assertThat(stored.queue("q").residentMessages()).isEqualTo(1);
+        assertThat(stored.queue("q").gauges().residentMessages()).isEqualTo(1);
         limits(consumer, 15);
         consumer.onDelivery = (to, delivery) -> delivery.settle(Outcome.ACCEPTED);
         assertThat(drains(consumer).result()).isEqualTo(15);

@@ -113,7 +113,7 @@ class ConsumerFilterTest {
     void shouldFindPagedMatchesBehindNonMatchingMessages(boolean durable) {
         producer.declaresDurable("q", Map.of());
         publish(0, 10_000, durable);
-        assertThat(broker.queue("q").residentMessages()).isLessThan(durable ? 1000 : 6000);
+        assertThat(broker.queue("q").gauges().residentMessages()).isLessThan(durable ? 1000 : 6000);
         Every filter = new Every(1000, 999);
         TestConsumer consumer = consumer(taker, spec("q", filter, false), true);
         limit(consumer, Long.MAX_VALUE);

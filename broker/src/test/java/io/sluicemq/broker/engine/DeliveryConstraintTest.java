@@ -49,7 +49,7 @@ class DeliveryConstraintTest {
         client.declaresDurable("q", Map.of("x-delivery-limit", 0));
         client.does(() -> IntStream.range(0, MESSAGES)
                 .forEach(i -> client.client.producers().publish(TestBroker.persistent("", "q", "m" + i), null)));
-        assertThat(broker.queue("q").residentMessages()).isLessThan(400);
+        assertThat(broker.queue("q").gauges().residentMessages()).isLessThan(400);
     }
 
     @ParameterizedTest

@@ -43,15 +43,15 @@ class FanOutWorkTest {
         broker.settle();
         client.does(() -> publish(200));
         Queue local = broker.engine.context(0).queues.iterator().next();
-        assertThat(local.ready()).isOne();
+        assertThat(local.gauges().ready()).isOne();
 
         broker.schedule = new SplittableRandom(1);
         broker.engine.addressSettings(AddressSettings.NONE);
-        for (int before = local.ready(); broker.stepRandomly(); before = local.ready()) {
-            assertThat(local.ready() - before).isLessThan(50);
+        for (int before = local.gauges().ready(); broker.stepRandomly(); before = local.gauges().ready()) {
+            assertThat(local.gauges().ready() - before).isLessThan(50);
         }
 
-        assertThat(local.ready()).isEqualTo(200);
+        assertThat(local.gauges().ready()).isEqualTo(200);
     }
 
     private void publish(int count) {

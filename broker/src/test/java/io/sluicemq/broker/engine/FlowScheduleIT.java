@@ -570,7 +570,8 @@ class FlowScheduleIT {
         }
 
         private long ready(CapacityAccount account) {
-            return queues().stream().filter(each -> each.account() == account).mapToLong(Queue::ready).sum();
+            return queues().stream().filter(each -> each.account() == account).mapToLong(each -> each.gauges().ready())
+                    .sum();
         }
 
         private <T> T on(CapacityAccount account, java.util.function.Supplier<T> question) {

@@ -121,7 +121,7 @@ class FullAddressTest {
                     broker.loops.get(i).runIteration();
                 }
             }
-            int after = queue("q").ready();
+            int after = queue("q").gauges().ready();
             if (after != before) {
                 dropped.add(before - after);
             }
@@ -149,7 +149,7 @@ class FullAddressTest {
         for (int i = 0; i < 6; i++) {
             client.publishesConfirmed(JournaledTestBroker.persistent("q", "q" + i)).result();
         }
-        assertThat(before.queue("q").ready()).isEqualTo(3);
+        assertThat(before.queue("q").gauges().ready()).isEqualTo(3);
         return before.crashAndReopen();
     }
 

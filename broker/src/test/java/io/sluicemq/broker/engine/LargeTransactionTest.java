@@ -133,7 +133,7 @@ class LargeTransactionTest {
             broker.stepRandomly();
         }
         broker = broker.crashAndReopen();
-        if (commit.done || broker.queue("a").ready() > 0) {
+        if (commit.done || broker.queue("a").gauges().ready() > 0) {
             assertDrains("a", "b");
         }
         assertNoRecords();
@@ -159,7 +159,7 @@ class LargeTransactionTest {
         begin(SETUP);
         publish(true, broker.loops.get(0).currentTimeMillis() + 50);
         commit().result();
-        assertThat(broker.queue("a").delayed()).isEqualTo(COUNT);
+        assertThat(broker.queue("a").gauges().delayed()).isEqualTo(COUNT);
         broker.advanceMillis(50);
         assertDrains("a", "b", "temporary");
     }

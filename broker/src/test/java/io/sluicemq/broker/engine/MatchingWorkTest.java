@@ -208,7 +208,7 @@ class MatchingWorkTest {
 
         client.does(() -> {
             publish(0, 100);
-            assertThat(broker.queue("q").deadLetterBacklog()).isPositive();
+            assertThat(broker.queue("q").gauges().deadLetterBacklog()).isPositive();
         });
 
         assertThat(client.depth("dead")).isEqualTo(100);

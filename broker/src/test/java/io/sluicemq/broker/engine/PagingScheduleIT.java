@@ -152,7 +152,7 @@ class PagingScheduleIT {
             queue.loop().execute(() -> queue.pageLimits(bytes, messages));
             broker.settle();
             if (messages >= 0 && !low && held.isEmpty()) {
-                assertThat(queue.residentMessages()).isLessThanOrEqualTo((int) Math.max(1, messages));
+                assertThat(queue.gauges().residentMessages()).isLessThanOrEqualTo((int) Math.max(1, messages));
             }
         }
 

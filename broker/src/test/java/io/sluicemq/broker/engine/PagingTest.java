@@ -53,7 +53,7 @@ class PagingTest {
     }
 
     private int resident(String queue) {
-        return broker.queue(queue).residentMessages();
+        return broker.queue(queue).gauges().residentMessages();
     }
 
     private void assertNothingIsLeft() {
@@ -504,23 +504,23 @@ class PagingTest {
             transaction.commit(reply);
         }).result();
         expected += together.stream().mapToLong(Message::sizeBytes).sum();
-        assertThat(broker.queue("q").readyBytes()).isEqualTo(expected);
+        assertThat(broker.queue("q").gauges().readyBytes()).isEqualTo(expected);
         broker = broker.crashAndReopen();
-        assertThat(broker.queue("q").readyBytes()).isEqualTo(expected);
+        assertThat(broker.queue("q").gauges().readyBytes()).isEqualTo(expected);
         broker = broker.stopAndReopen();
-        assertThat(broker.queue("q").readyBytes()).isEqualTo(expected);
+        assertThat(broker.queue("q").gauges().readyBytes()).isEqualTo(expected);
         taker = broker.connect(1);
         for (int i = 0; i < 1000; i++) {
             Delivery delivery = taker.gets("q");
             expected -= delivery.message().sizeBytes();
             taker.settles(delivery, Outcome.ACCEPTED);
         }
-        assertThat(broker.queue("q").readyBytes()).isEqualTo(expected);
+        assertThat(broker.queue("q").gauges().readyBytes()).isEqualTo(expected);
         broker = broker.stopAndReopen();
-        assertThat(broker.queue("q").readyBytes()).isEqualTo(expected);
+        assertThat(broker.queue("q").gauges().readyBytes()).isEqualTo(expected);
         taker = broker.connect(1);
         drains(taker, "q", 0);
-        assertThat(broker.queue("q").readyBytes()).isZero();
+        assertThat(broker.queue("q").gauges().readyBytes()).isZero();
         assertNothingIsLeft();
     }
 

@@ -10,6 +10,7 @@ import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.QueueGauges;
 import io.sluicemq.broker.settings.AddressSettings;
 import java.util.HashMap;
 import java.util.List;
@@ -73,7 +74,8 @@ class RedeliveryTest {
         for (long delay : new long[] {1000, 2000, 3000, 3000}) {
             failHead();
             broker.advanceMillis(delay - 50);
-            assertThat(broker.queue("q")).extracting(Queue::ready, Queue::delayed, Queue::unsettled)
+            assertThat(broker.queue("q").gauges())
+                    .extracting(QueueGauges::ready, QueueGauges::delayed, QueueGauges::unsettled)
                     .containsExactly(0, 1, 0);
             broker.advanceMillis(50);
             assertThat(client.depth("q")).isOne();
@@ -156,7 +158,7 @@ class RedeliveryTest {
         for (int i = 0; i < 128; i++) {
             client.publishesConfirmed(TestBroker.message("", "q", " ".repeat(16 << 10), durable, 0, Message.NO_TTL));
         }
-        assertThat(broker.queue("q").delayed()).isEqualTo(128);
+        assertThat(broker.queue("q").gauges().delayed()).isEqualTo(128);
         assertThat(broker.messageBytes()).isLessThan(BUDGET);
         broker.advanceMillis(1000);
         assertThat(consumer.deliveries).hasSize(256);
@@ -170,7 +172,7 @@ class RedeliveryTest {
         for (int i = 0; i < count; i++) {
             client.publishes(TestBroker.message("", "q", " ".repeat(100)));
         }
-        assertThat(broker.queue("q").delayed()).isBetween(1000, count - 1);
+        assertThat(broker.queue("q").gauges().delayed()).isBetween(1000, count - 1);
         assertThat(client.lowCalls).isZero();
         for (int round = 0; round < 3; round++) {
             broker.advanceMillis(1000);

@@ -270,7 +270,7 @@ class ReliableDeadLetterTest {
     }
 
     private int pending() {
-        return broker.queue("q").deadLetterBacklog() + broker.queue("q").deadLetters().blockedDeadLetters();
+        return broker.queue("q").gauges().pendingDeadLetters();
     }
 
     private String take(String queue) {

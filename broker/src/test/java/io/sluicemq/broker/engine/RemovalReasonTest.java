@@ -33,7 +33,7 @@ class RemovalReasonTest {
         client.does(queue::remove);
 
         QueueStatistics statistics =
-                client.<QueueStatistics>asks(reply -> reply.onSuccess(queue.statistics())).result();
+                client.<QueueStatistics>asks(reply -> reply.onSuccess(queue.gauges().statistics())).result();
         assertThat(statistics.enqueuedMessages()).isEqualTo(9);
         assertThat(statistics.removedMessages()).isEqualTo(Map.of(
                 RemovalReason.LENGTH_LIMIT, 1L, RemovalReason.ACKNOWLEDGED, 1L, RemovalReason.REJECTED, 1L,

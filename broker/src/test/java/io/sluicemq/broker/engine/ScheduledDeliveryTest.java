@@ -72,7 +72,7 @@ class ScheduledDeliveryTest {
         publishes("as soon", durable, 100);
         publishes("now", durable, 0);
         assertThat(client.depth("q")).isEqualTo(1);
-        assertThat(broker.queue("q").delayed()).isEqualTo(3);
+        assertThat(broker.queue("q").gauges().delayed()).isEqualTo(3);
         assertThat(broker.counters().delayedMessages()).isEqualTo(3);
         broker.advanceMillis(99);
         assertThat(client.depth("q")).isEqualTo(1);
@@ -94,7 +94,7 @@ class ScheduledDeliveryTest {
         broker.engine.addressSettings(new AddressSettings(
                 List.of(new Rule("q", null, 2L, AddressFullPolicy.RING, null, null, null, null))));
         broker.settle();
-        assertThat(broker.queue("q").delayed()).isEqualTo(4);
+        assertThat(broker.queue("q").gauges().delayed()).isEqualTo(4);
         broker.advanceMillis(50);
         assertThat(client.depth("q")).isEqualTo(2);
         assertThat(broker.counters().get(Counter.DROPPED_BY_POLICY)).isEqualTo(2);
@@ -219,7 +219,7 @@ class ScheduledDeliveryTest {
         publishes("m", durable, 100);
         publishes("n", durable, 0);
         assertThat(client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)).result()).isEqualTo(3);
-        assertThat(broker.queue("q").delayed()).isZero();
+        assertThat(broker.queue("q").gauges().delayed()).isZero();
         broker.advanceMillis(200);
         assertThat(client.depth("q")).isZero();
         assertThat(takesAll("r")).containsExactly("both");
@@ -269,7 +269,7 @@ class ScheduledDeliveryTest {
             client.publishes(message("q", i + large, false, 1_000));
         }
         assertThat(broker.messageBytes()).isLessThan(100_000);
-        assertThat(broker.queue("q").delayed()).isEqualTo(200);
+        assertThat(broker.queue("q").gauges().delayed()).isEqualTo(200);
         broker.advanceMillis(1_000);
         assertThat(takesAll("q")).hasSize(200);
         assertNothingIsLeft();

@@ -58,7 +58,7 @@ class SlowPagedConsumerTest {
                 List.of(new AddressSettings.Rule("q", rule(SlowConsumerPolicy.NOTIFY, NONE, NONE, 10)))));
         client.declaresDurable("q", Map.of());
         publish("", "q", 3_000);
-        assertThat(broker.queue("q").residentMessages()).isLessThan(1_000);
+        assertThat(broker.queue("q").gauges().residentMessages()).isLessThan(1_000);
         TestConsumer consumer = client.consumes("q", 5);
         for (int second = 0; second < 10; second++) {
             client.does(() -> {

@@ -172,9 +172,9 @@ class TransientPagingIT {
         producer.declares("large", Map.of());
         publish("large", 0, 4000);
         for (int i = 0; i < 5; i++) {
-            assertThat(broker.queue("small" + i).residentMessages()).isEqualTo(50);
+            assertThat(broker.queue("small" + i).gauges().residentMessages()).isEqualTo(50);
         }
-        assertThat(broker.queue("large").residentMessages()).isLessThan(1500);
+        assertThat(broker.queue("large").gauges().residentMessages()).isLessThan(1500);
         assertThat(producer.recoveredCalls).isEqualTo(producer.lowCalls).isPositive();
     }
 
@@ -280,12 +280,12 @@ class TransientPagingIT {
         producer.declares("q", Map.of());
         limits("q", bytes(50), -1);
         publish("q", 0, 3000);
-        assertThat(broker.queue("q").residentMessages()).isBetween(40, 51);
+        assertThat(broker.queue("q").gauges().residentMessages()).isBetween(40, 51);
         assertThat(broker.retainedRecords()).isGreaterThan(2900);
         TestConsumer consumer = holds(taker, "q", 30);
         for (int i = 0; i < 3000; i++) {
             Queue queue = broker.queue("q");
-            assertThat(queue.residentMessages() + queue.unsettled()).as("at %s", i).isBetween(1, 51);
+            assertThat(queue.gauges().residentMessages() + queue.gauges().unsettled()).as("at %s", i).isBetween(1, 51);
             consumer.settles(i, Outcome.ACCEPTED);
         }
         assertThat(consumer.texts()).isEqualTo(texts(0, 3000));
@@ -299,7 +299,7 @@ class TransientPagingIT {
         producer.declaresDurable("q", Map.of());
         limits("q", -1, 10);
         publish("q", 0, 1000, durable, 0, Message.NO_TTL);
-        assertThat(broker.queue("q").residentMessages()).isEqualTo(10);
+        assertThat(broker.queue("q").gauges().residentMessages()).isEqualTo(10);
         assertThat(drains(taker, "q", 3).texts()).isEqualTo(texts(0, 1000));
         assertNothingIsLeft();
     }
@@ -314,7 +314,7 @@ class TransientPagingIT {
         publish("q", 0, 500);
         TestConsumer consumer = holds(taker, "q", 100);
         assertThat(consumer.texts()).isEqualTo(texts(0, 100));
-        assertThat(broker.queue("q").residentMessages()).isEqualTo(1);
+        assertThat(broker.queue("q").gauges().residentMessages()).isEqualTo(1);
         taker.settlesAll(List.copyOf(consumer.deliveries), Outcome.ACCEPTED);
         assertThat(consumer.texts()).isEqualTo(texts(0, 200));
         // Also below the limit, new messages go behind the paged ones.
@@ -332,17 +332,19 @@ class TransientPagingIT {
         open(MUCH_MEMORY);
         producer.declares("q", Map.of());
         publish("q", 0, 5000);
-        assertThat(broker.queue("q").residentMessages()).isEqualTo(5000);
+        assertThat(broker.queue("q").gauges().residentMessages()).isEqualTo(5000);
         limits("q", -1, 100);
-        assertThat(broker.queue("q").residentMessages()).isEqualTo(100);
+        assertThat(broker.queue("q").gauges().residentMessages()).isEqualTo(100);
         assertThat(broker.retainedRecords()).isEqualTo(4900);
         limits("q", bytes(20), 100);
-        assertThat(broker.queue("q").residentMessages()).isBetween(19, 21);
+        assertThat(broker.queue("q").gauges().residentMessages()).isBetween(19, 21);
         TestConsumer consumer = holds(taker, "q", 10);
         limits("q", -1, 1000);
-        assertThat(broker.queue("q").residentMessages() + broker.queue("q").unsettled()).isBetween(750, 1000);
+        assertThat(broker.queue("q").gauges().residentMessages()
+                + broker.queue("q").gauges().unsettled()).isBetween(750, 1000);
         limits("q", -1, 15);
-        assertThat(broker.queue("q").residentMessages() + broker.queue("q").unsettled()).isEqualTo(15);
+        assertThat(broker.queue("q").gauges().residentMessages()
+                + broker.queue("q").gauges().unsettled()).isEqualTo(15);
         limits("q", -1, -1);
         publish("q", 5000, 5100);
         for (int i = 0; i < 5100; i++) {
@@ -361,13 +363,13 @@ class TransientPagingIT {
         queue.loop().execute(() -> queue.pageLimits(-1, 10));
         broker.loops.get(queue.loop().index()).runIteration();
         broker.loops.get(queue.loop().index()).runIteration();
-        assertThat(queue.residentMessages()).isBetween(1000, 9900);
-        int before = queue.residentMessages();
+        assertThat(queue.gauges().residentMessages()).isBetween(1000, 9900);
+        int before = queue.gauges().residentMessages();
         queue.loop().execute(() -> queue.pageLimits(-1, -1));
         broker.settle();
-        assertThat(queue.residentMessages()).isBetween(before - 2048, before);
+        assertThat(queue.gauges().residentMessages()).isBetween(before - 2048, before);
         limits("q", -1, 10);
-        assertThat(queue.residentMessages()).isEqualTo(10);
+        assertThat(queue.gauges().residentMessages()).isEqualTo(10);
         assertThat(drains(taker, "q", 0).texts()).isEqualTo(texts(0, 10_000));
         assertNothingIsLeft();
     }
@@ -384,7 +386,7 @@ class TransientPagingIT {
         for (int i = 0; i < 100; i++) {
             client.publishes(small("q", i));
         }
-        assertThat(queue.residentMessages()).isEqualTo(100);
+        assertThat(queue.gauges().residentMessages()).isEqualTo(100);
         assertThat(client.consumes("q", 0).texts()).isEqualTo(texts(0, 100));
     }
 
@@ -398,7 +400,7 @@ class TransientPagingIT {
         broker.pauseDisk();
         limits("q", -1, 10);
         Queue queue = broker.queue("q");
-        assertThat(queue.residentMessages()).isBetween(1000, 2990);
+        assertThat(queue.gauges().residentMessages()).isBetween(1000, 2990);
         return queue;
     }
 
@@ -406,10 +408,10 @@ class TransientPagingIT {
     void shouldPurgeInTheMiddleOfAPageOut() {
         Queue queue = stoppedInTheMiddle();
         assertThat(producer.<Long>asks(reply -> producer.client.topology().purgeQueue("q", reply)).result()).isEqualTo(3000);
-        assertThat(queue.residentMessages()).isZero();
+        assertThat(queue.gauges().residentMessages()).isZero();
         publish("q", 3000, 3100);
         broker.resumeDisk();
-        assertThat(queue.residentMessages()).isEqualTo(10);
+        assertThat(queue.gauges().residentMessages()).isEqualTo(10);
         assertThat(drains(taker, "q", 0).texts()).isEqualTo(texts(3000, 3100));
         assertNothingIsLeft();
     }
@@ -497,9 +499,9 @@ class TransientPagingIT {
         publish("q", 0, 20);
         broker.pauseDisk();
         publish("q", 20, 1000);
-        assertThat(broker.queue("q").residentMessages()).isBetween(500, 990);
+        assertThat(broker.queue("q").gauges().residentMessages()).isBetween(500, 990);
         broker.resumeDisk();
-        assertThat(broker.queue("q").residentMessages()).isEqualTo(10);
+        assertThat(broker.queue("q").gauges().residentMessages()).isEqualTo(10);
         assertThat(broker.retainedRecords()).isEqualTo(990);
         assertThat(drains(taker, "q", 5).texts()).isEqualTo(texts(0, 1000));
         assertNothingIsLeft();
@@ -600,7 +602,7 @@ class TransientPagingIT {
         // Exhaust memory twice, so that requeued messages are paged out too.
         for (int i = 0; i < 2; i++) {
             producer.does(() -> producer.client.producers().addBufferedBytes(2 * BUDGET));
-            assertThat(broker.queue("q").residentMessages()).isLessThan(300);
+            assertThat(broker.queue("q").gauges().residentMessages()).isLessThan(300);
             producer.does(() -> producer.client.producers().addBufferedBytes(-2 * BUDGET));
         }
         assertThat(producer.recoveredCalls).isEqualTo(producer.lowCalls);

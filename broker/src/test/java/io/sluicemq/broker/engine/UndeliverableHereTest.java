@@ -138,11 +138,11 @@ class UndeliverableHereTest {
         assertThat(first.texts()).containsExactly("taken", "m0", "m1", "m2", "m3", "m4");
         first.settles(5, Outcome.RELEASED_ELSEWHERE);
         stays.does(() -> stored.queue("q").pageLimits(-1, 1));
-        assertThat(stored.queue("q").residentMessages()).isEqualTo(1);
+        assertThat(stored.queue("q").gauges().residentMessages()).isEqualTo(1);
         stays.does(() -> stored.queue("q").pageLimits(-1, -1));
         stays.publishes(message("", "q", "more"));
         // No consumer wants the refused message, so it is not paged in.
-        assertThat(stored.queue("q").residentMessages()).isEqualTo(1);
+        assertThat(stored.queue("q").gauges().residentMessages()).isEqualTo(1);
         assertThat(first.deliveries).hasSize(7);
         first.settles(6, Outcome.ACCEPTED);
         assertThat(first.deliveries).hasSize(7);

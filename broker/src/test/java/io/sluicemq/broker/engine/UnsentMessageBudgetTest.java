@@ -94,7 +94,7 @@ class UnsentMessageBudgetTest {
                 delivery.releaseMessage();
                 consumer.port.written(delivery.windowBytes());
             });
-            assertThat(broker.queue(queue).residentMessages()).isZero();
+            assertThat(broker.queue(queue).gauges().residentMessages()).isZero();
         }
         assertThat(broker.messageBytes()).isLessThan(BUDGET);
     }
@@ -107,7 +107,7 @@ class UnsentMessageBudgetTest {
         TestConsumer consumer =
                 client.consumes(new ConsumerSpec("a", "tag", false, false, false, 0, true, 0, Map.of()));
         assertThat(consumer.creditWanted).isOne();
-        assertThat(broker.queue("a").residentMessages()).isZero();
+        assertThat(broker.queue("a").gauges().residentMessages()).isZero();
 
         client.does(() -> consumer.port.grant(3));
         assertThat(consumer.deliveries).hasSize(1);

@@ -379,7 +379,7 @@ class XaTransactionTest {
         expect(Code.XA_OK, done -> xa.prepare(XID, done));
         broker.advanceMillis(20);
         expect(Code.XA_OK, done -> xa.commit(XID, false, done));
-        assertThat(broker.queue("expiring").ready()).isOne();
+        assertThat(broker.queue("expiring").gauges().ready()).isOne();
         broker.advanceMillis(20);
         assertThat(broker.counters().queues()).isEqualTo(3);
     }

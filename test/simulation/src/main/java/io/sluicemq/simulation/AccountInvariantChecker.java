@@ -64,8 +64,8 @@ final class AccountInvariantChecker {
                 idle && !broker.workers.isReady() && !view.waitsForJournal() && !deadLettersWaitForJournal();
         for (Queue queue : view.queues()) {
             checkLimit(queue.account(), quiescent);
-            statistics.pagedOut(queue.unsettledBytes() > queue.unsettledResidentBytes(),
-                    queue.deadLetterBacklog() > 0);
+            statistics.pagedOut(queue.gauges().unsettledBytes() > queue.gauges().unsettledResidentBytes(),
+                    queue.gauges().deadLetterBacklog() > 0);
         }
         view.exchanges().forEach(account -> checkLimit(account, quiescent));
         if (view.virtualHost() != null) {
@@ -84,7 +84,7 @@ final class AccountInvariantChecker {
 
     /** No message leaves a queue without a reason, and none is counted twice. */
     private void checkRemovals(Queue queue) {
-        QueueStatistics now = broker.loops.get(queue.loop().index()).call(queue::statistics);
+        QueueStatistics now = broker.loops.get(queue.loop().index()).call(queue.gauges()::statistics);
         long held = (long) now.readyMessages() + now.delayedMessages() + now.unsettledMessages();
         long removed = now.removedMessages().values().stream().mapToLong(Long::longValue).sum();
         InvariantViolationError.unless(now.enqueuedMessages() == held + removed,
@@ -173,7 +173,7 @@ final class AccountInvariantChecker {
             if (tickets.isEmpty()) {
                 continue;
             }
-            boolean drained = each.getValue() == null || each.getValue().ready() == 0;
+            boolean drained = each.getValue() == null || each.getValue().gauges().ready() == 0;
             InvariantViolationError.unless(GateOracle.reason(account, tickets, drained) != null,
                     "%s of %s is needlessly blocked on %s, which holds %d bytes and %d messages, with %s",
                     tickets.getFirst().requester().producer(), tickets.getFirst().requester().connection(), account,
@@ -309,29 +309,31 @@ final class AccountInvariantChecker {
         long backlog = 0;
         for (Queue queue : view.queues()) {
             CapacityAccount account = queue.account();
-            long waiting = deadLetterCount.getOrDefault(deadLetterProducer(queue), 0L) + queue.deadLetterBacklog();
-            backlog += queue.deadLetterBacklog();
+            long waiting = deadLetterCount.getOrDefault(deadLetterProducer(queue), 0L)
+                    + queue.gauges().deadLetterBacklog();
+            backlog += queue.gauges().deadLetterBacklog();
             QueueModel model = ledger.queue(queue.name());
-            InvariantViolationError.unless(model == null || queue.ready() <= model.maxReady,
+            InvariantViolationError.unless(model == null || queue.gauges().ready() <= model.maxReady,
                     "%s has %d ready messages, limit is %d",
-                    queue, queue.ready(), model == null ? 0 : model.maxReady);
+                    queue, queue.gauges().ready(), model == null ? 0 : model.maxReady);
             long[] credit = view.credit(account);
             statistics.creditHeld(credit[1]);
-            long stored = queue.ready() + queue.delayed() + queue.unsettled() + credit[1];
+            long stored = queue.gauges().ready() + queue.gauges().delayed() + queue.gauges().unsettled() + credit[1];
             InvariantViolationError.unless(
                     account.usedMessages() >= stored && account.usedMessages() <= stored + waiting,
                     "%s has %d ready, %d delayed and %d unsettled messages, %d dead letters wait, and there is credit for %d, but"
                             + " %d are counted",
-                    queue, queue.ready(), queue.delayed(), queue.unsettled(), waiting, credit[1],
+                    queue, queue.gauges().ready(), queue.gauges().delayed(), queue.gauges().unsettled(), waiting,
+                    credit[1],
                     account.usedMessages());
-            boolean exact = waiting == 0 && queue.unsettled() == 0;
-            long bytes = queue.readyBytes() + queue.delayedBytes() + credit[0];
+            boolean exact = waiting == 0 && queue.gauges().unsettled() == 0;
+            long bytes = queue.gauges().readyBytes() + queue.gauges().delayedBytes() + credit[0];
             InvariantViolationError.unless(exact ? account.usedBytes() == bytes : account.usedBytes() >= bytes,
                     "%s has %d bytes ready or delayed, or credit for them, but %d are counted; %d unsettled messages, %d dead"
                             + " letters",
-                    queue, bytes, account.usedBytes(), queue.unsettled(), waiting);
+                    queue, bytes, account.usedBytes(), queue.gauges().unsettled(), waiting);
             allMessages += account.usedMessages();
-            allUnsettled += queue.unsettled();
+            allUnsettled += queue.gauges().unsettled();
             if (checks % 32 == 0) {
                 checkAgainstModel(queue, waiting);
             }
@@ -374,8 +376,8 @@ final class AccountInvariantChecker {
     void checkMemory(SimulationProfile plan, long unsentBytes) {
         long bytes = 0;
         for (Queue queue : view.queues()) {
-            bytes += queue.residentBytes() + queue.unsettledResidentBytes()
-                    - 2L * Message.OVERHEAD_BYTES * queue.unsettled();
+            bytes += queue.gauges().residentBytes() + queue.gauges().unsettledResidentBytes()
+                    - 2L * Message.OVERHEAD_BYTES * queue.gauges().unsettled();
         }
         // A message in several queues is charged once.
         long used = Math.min(bytes, counters().messageBytes()) - unsentBytes;
@@ -414,10 +416,10 @@ final class AccountInvariantChecker {
     void checkAgainstModel() {
         Map<String, Long> deadLetterCount = deadLetterCount();
         for (Queue queue : view.queues()) {
-            InvariantViolationError.unless(queue.deadLetterBacklog() == 0 || view.deadLettersBlocked(queue),
+            InvariantViolationError.unless(queue.gauges().deadLetterBacklog() == 0 || view.deadLettersBlocked(queue),
                     "%s has a dead-letter backlog although nothing is blocked", queue);
             checkAgainstModel(queue,
-                    deadLetterCount.getOrDefault(deadLetterProducer(queue), 0L) + queue.deadLetterBacklog());
+                    deadLetterCount.getOrDefault(deadLetterProducer(queue), 0L) + queue.gauges().deadLetterBacklog());
         }
     }
 

@@ -16,7 +16,6 @@ import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.metrics.BrokerCounters;
-import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.store.JournalState;
 import io.sluicemq.store.disk.Disk;
@@ -170,7 +169,8 @@ final class SimulatedBroker {
     DrainedQueueContents drain(Collection<QueueModel> queues) {
         BrokerSession client = reader();
         BrokerCounters before = counters();
-        long backlog = new EngineInspector(engine).queues().stream().mapToLong(Queue::deadLetterBacklog).sum();
+        long backlog = new EngineInspector(engine).queues().stream()
+                .mapToLong(each -> each.gauges().deadLetterBacklog()).sum();
         DrainedQueueContents contents = takeAll(client, queues);
         long there = before.readyMessages() + before.parkedMessages() + before.delayedMessages() + backlog;
         InvariantViolationError.unless(contents.size() <= there,

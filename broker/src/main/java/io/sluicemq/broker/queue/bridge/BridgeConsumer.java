@@ -2,10 +2,10 @@ package io.sluicemq.broker.queue.bridge;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.consumer.ConsumerHandle;
-import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgeConsumerTarget;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -116,7 +116,7 @@ public final class BridgeConsumer {
         if (rule.excludedByPath) {
             rule.excludedByPath = false;
             consumer.cursor().reset();
-            links.consumers.offer(consumer);
+            links.queue.consumers.offer(consumer);
         }
     }
 
@@ -142,13 +142,13 @@ public final class BridgeConsumer {
                 loop.send(client.loop, () -> client.target.deliver(delivery));
             }
         });
-        current.awaitsJournal |= number != 0 || entry.isJournaled() && links.queue.journal().isReplicated();
+        current.awaitsJournal |= number != 0 || entry.isJournaled() && links.queue.journal.isReplicated();
     }
 
     /** Settles a message without numbering it. It uses the window meanwhile, which bounds the work per iteration. */
     private void withhold(QueueEntry entry, Runnable settle) {
         consumer.onWithheld();
-        links.consumers.offer(consumer);
+        links.queue.consumers.offer(consumer);
         afterDeliveries(() -> {
             settle.run();
             links.dispatcher.onWritten(consumer, entry.windowBytes());
@@ -182,7 +182,7 @@ public final class BridgeConsumer {
         stream.flush();
         if (batch.awaitsJournal) {
             // If a crash lost the number of a sent message, recovery would make the message ready again.
-            links.queue.journal().whenDurable(() -> send(batch));
+            links.queue.journal.whenDurable(() -> send(batch));
         } else {
             send(batch);
         }
@@ -287,7 +287,7 @@ public final class BridgeConsumer {
         stream.flush();
         stream.consumer = null;
         stream.removeIfIdle();
-        links.cancel.accept(consumer);
+        links.queue.cancel(consumer);
         requeued.forEach(entry -> entry.settle(Outcome.RELEASED));
         return true;
     }
@@ -296,6 +296,6 @@ public final class BridgeConsumer {
     public void finish(Consumer<Boolean> done) {
         close();
         boolean idle = !links.streams.containsKey(spec.link());
-        links.queue.journal().whenDurable(() -> done.accept(idle));
+        links.queue.journal.whenDurable(() -> done.accept(idle));
     }
 }

@@ -7,11 +7,9 @@ import io.sluicemq.api.bridge.QueueWatchSpec.Detail;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.consumer.QueueConsumers;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -71,10 +69,7 @@ public final class DemandTracker {
         }
     }
 
-    private final QueueContext queue;
-    private final boolean durable;
-    private final ReadyMessages ready;
-    private final QueueConsumers consumers;
+    private final QueueState queue;
     private final Runnable onPollEnded;
     private final List<WatchState> watches = new ArrayList<>(1);
     private final RecentPoll gets = new RecentPoll();
@@ -82,12 +77,8 @@ public final class DemandTracker {
     private int lastMessageBytes = 16 << 10;
     private boolean scheduled;
 
-    DemandTracker(
-            QueueContext queue, boolean durable, ReadyMessages ready, QueueConsumers consumers, Runnable onPollEnded) {
+    DemandTracker(QueueState queue, Runnable onPollEnded) {
         this.queue = queue;
-        this.durable = durable;
-        this.ready = ready;
-        this.consumers = consumers;
         this.onPollEnded = onPollEnded;
     }
 
@@ -184,19 +175,19 @@ public final class DemandTracker {
     }
 
     private boolean hasDemand(QueueWatchSpec spec) {
-        return gets.isActive() || consumers.all().stream().anyMatch(consumer -> isDemand(consumer, spec));
+        return gets.isActive() || queue.consumers.all().stream().anyMatch(consumer -> isDemand(consumer, spec));
     }
 
     private QueueDemand measure(WatchState watch, int upstreams) {
         boolean polled = gets.isActive();
         long free = polled || drains.isActive() ? 1 : 0;
-        long candidates = polled ? ready.size() : 0;
+        long candidates = polled ? queue.ready.size() : 0;
         Map<String, DemandSource> sources = new TreeMap<>();
         if (polled) {
             sources.put(DemandSource.ALL, DemandSource.LOCAL);
         }
-        for (QueueConsumer consumer : consumers.all()) {
-            if (!isDemand(consumer, watch.spec) || !consumers.isEligible(consumer)) {
+        for (QueueConsumer consumer : queue.consumers.all()) {
+            if (!isDemand(consumer, watch.spec) || !queue.consumers.isEligible(consumer)) {
                 continue;
             }
             free += consumer.freeCredit(lastMessageBytes);
@@ -211,18 +202,20 @@ public final class DemandTracker {
             // A selector matters only if it reaches further than the demand for all messages.
             sources.values().removeIf(each -> !each.takesAll() && each.via().size() >= all.via().size());
         }
-        return new QueueDemand(durable, List.copyOf(sources.values()), free, watch.consumed, candidates, upstreams);
+        return new QueueDemand(queue.durable, List.copyOf(sources.values()), free, watch.consumed, candidates,
+                upstreams);
     }
 
     /** Returns an upper bound of the ready messages that match a consumer. */
     private long unexamined(QueueConsumer consumer) {
         if (!consumer.filters()) {
-            return ready.size();
+            return queue.ready.size();
         }
         long count = 0;
-        for (int level = 0; level < ready.levels(); level++) {
-            long present = ready.resident(level) + (ready.hasPaged(level) ? ready.paged(level).size() : 0L);
-            count += Math.min(present, ready.nextSequence(level) - consumer.cursor().next(level));
+        for (int level = 0; level < queue.ready.levels(); level++) {
+            long present = queue.ready.resident(level)
+                    + (queue.ready.hasPaged(level) ? queue.ready.paged(level).size() : 0L);
+            count += Math.min(present, queue.ready.nextSequence(level) - consumer.cursor().next(level));
         }
         return count;
     }

@@ -73,10 +73,10 @@ final class ForwardingRule implements Predicate<QueueEntry> {
         if (links.demand().hasRecentGet()) {
             return false;
         }
-        for (QueueConsumer other : links.consumers.all()) {
+        for (QueueConsumer other : links.queue.consumers.all()) {
             boolean candidate = other.linkRule instanceof ForwardingRule rule
                     ? !rule.sources.isEmpty() && rule.allowsPath(entry.message)
-                    : other.isLocal() && links.consumers.isEligible(other);
+                    : other.isLocal() && links.queue.consumers.isEligible(other);
             if (candidate && other.matches(entry)) {
                 return false;
             }
@@ -104,6 +104,6 @@ final class ForwardingRule implements Predicate<QueueEntry> {
 
     /** Identifies a message across paging and compaction. */
     private long key(QueueEntry entry) {
-        return PagedIndex.pinnedKey(links.ready.level(entry), entry.sequence);
+        return PagedIndex.pinnedKey(links.queue.ready.level(entry), entry.sequence);
     }
 }

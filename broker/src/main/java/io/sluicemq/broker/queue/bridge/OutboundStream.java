@@ -1,12 +1,12 @@
 package io.sluicemq.broker.queue.bridge;
 
-import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.bridge.InDoubtMessages;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BridgeRecord.NumberedPosition;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -27,7 +27,7 @@ final class OutboundStream {
     private static final long MAX_MARK = Long.MAX_VALUE / 2;
 
     private final QueueBridges links;
-    private final QueueContext queue;
+    private final QueueState queue;
     private final String link;
     private final TreeMap<Long, QueueEntry> inDoubt = new TreeMap<>();
     private List<NumberedPosition> unrecorded = new ArrayList<>();
@@ -65,7 +65,7 @@ final class OutboundStream {
         if (!unrecorded.isEmpty()) {
             List<NumberedPosition> changes = unrecorded;
             unrecorded = new ArrayList<>();
-            toRecords(changes, queue.journal()::recordTransfers);
+            toRecords(changes, queue.journal::recordTransfers);
         }
     }
 

@@ -5,13 +5,11 @@ import io.sluicemq.api.bridge.InDoubtMessages;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.queue.checkpoint.RecoveredTransfers;
-import io.sluicemq.broker.queue.consumer.QueueConsumers;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.paging.QueuePager;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -22,11 +20,8 @@ import java.util.function.Predicate;
 @LoopOwned
 public final class QueueBridges {
 
-    final QueueContext queue;
-    final ReadyMessages ready;
-    final QueueConsumers consumers;
+    final QueueState queue;
     final Dispatcher dispatcher;
-    final Consumer<QueueConsumer> cancel;
 
     /** The streams that have a consumer or in-doubt messages, by link. */
     final Map<String, OutboundStream> streams = new LinkedHashMap<>(2);
@@ -36,20 +31,10 @@ public final class QueueBridges {
 
     private final DemandTracker demand;
 
-    /** {@code cancel} removes a consumer from the queue. */
-    public QueueBridges(
-            QueueContext queue,
-            boolean durable,
-            ReadyMessages ready,
-            QueueConsumers consumers,
-            Dispatcher dispatcher,
-            Consumer<QueueConsumer> cancel) {
+    public QueueBridges(QueueState queue, Dispatcher dispatcher) {
         this.queue = queue;
-        this.ready = ready;
-        this.consumers = consumers;
         this.dispatcher = dispatcher;
-        this.cancel = cancel;
-        this.demand = new DemandTracker(queue, durable, ready, consumers, this::rescan);
+        this.demand = new DemandTracker(queue, this::rescan);
     }
 
     public DemandTracker demand() {
@@ -113,8 +98,8 @@ public final class QueueBridges {
         QueueConsumer holder = new QueueLoopTarget(entry -> hold(transfers.at(entry.position), entry), reason -> {})
                 .newConsumer(queue, "in-doubt", null, "link");
         holder.end();
-        for (int level = 0; level < ready.levels() && !transfers.isEmpty(); level++) {
-            for (var each : ready.findRecovered(level, position -> transfers.at(position) != null).entrySet()) {
+        for (int level = 0; level < queue.ready.levels() && !transfers.isEmpty(); level++) {
+            for (var each : queue.ready.findRecovered(level, position -> transfers.at(position) != null).entrySet()) {
                 dispatcher.deliverPaged(pager.extract(level, each.getKey(), each.getValue()), holder);
             }
         }

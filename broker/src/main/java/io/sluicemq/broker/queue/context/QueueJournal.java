@@ -49,7 +49,7 @@ public interface QueueJournal {
     void read(long[] positions, int count, long bytes, MessageReadCallback callback);
 
     /**
-     * Reports and counts a message whose read failed because its record is corrupt. The caller must then remove it.
+     * Logs a failed read. If the record is corrupt, it also counts the message, which the caller must then remove.
      *
      * @return false if the failure has another cause, so that the read should be retried
      */

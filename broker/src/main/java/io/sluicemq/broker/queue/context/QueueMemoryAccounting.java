@@ -10,17 +10,14 @@ public interface QueueMemoryAccounting {
     /** Returns the bytes of ready messages that a queue may keep in memory before it pages. */
     long maxResidentBytes();
 
-    /** Returns the same limit while {@linkplain #isMemoryLow memory is low}. */
-    long lowMemoryResidentBytes();
+    /** Returns the same limit while {@linkplain #isLow memory is low}. */
+    long maxResidentBytesWhenLow();
 
     /** Returns whether more than half of the message memory is in use. */
-    boolean isMemoryTight();
+    boolean isTight();
 
     /** Returns whether the message memory limit is exceeded. */
-    boolean isMemoryLow();
-
-    /** Counts a change in the heap size of the queue's indexes. */
-    void addIndexBytes(long delta);
+    boolean isLow();
 
     /** Counts a message that the queue keeps in memory. */
     void retain(Message message);
@@ -31,8 +28,8 @@ public interface QueueMemoryAccounting {
     /** Reverses {@link #retain} and drops the queue's reference. */
     void release(Message message);
 
-    /** Counts a change in the size of the small presettled deliveries that have not reached their sockets. */
-    void addInFlightBytes(long delta);
+    /** Counts a change in the heap size of indexes, or of small presettled deliveries that are not yet written. */
+    void adjust(long delta);
 
     /**
      * Accounts for a large message until it has reached a socket.

@@ -1,5 +1,5 @@
 /**
- * The interfaces through which the parts of a queue use the queue itself and the broker's journal, dead-lettering,
- * message memory and metrics.
+ * What a queue receives from the broker: its definition, and the interfaces to the journal, dead-lettering, message
+ * memory and counters.
  */
 package io.sluicemq.broker.queue.context;

@@ -3,10 +3,9 @@ package io.sluicemq.broker.queue.dispatch;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.consumer.QueueConsumers;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.IdentityHashMap;
 import java.util.Map;
 
@@ -17,39 +16,37 @@ import java.util.Map;
 @LoopOwned
 final class ConsumerMemoryTracker {
 
-    private final QueueContext queue;
-    private final QueueConsumers consumers;
+    private final QueueState queue;
     private final Runnable dispatch;
     /** By connection, so that gets and resubscriptions do not evade the limit. Null until first needed. */
     private Map<Object, UnackedAllowance> allowances;
 
-    ConsumerMemoryTracker(QueueContext queue, QueueConsumers consumers, Runnable dispatch) {
+    ConsumerMemoryTracker(QueueState queue, Runnable dispatch) {
         this.queue = queue;
-        this.consumers = consumers;
         this.dispatch = dispatch;
     }
 
     /** Call directly after {@link QueueConsumer#onDelivered}. Without paging, stopping a consumer saves no memory. */
-    void onDelivered(QueueConsumer consumer, Message message, boolean paging) {
-        if (paging && !consumer.isPresettled()) {
+    void onDelivered(QueueConsumer consumer, Message message) {
+        if (queue.canPage() && !consumer.isPresettled()) {
             allowance(consumer).add(message);
         }
         if (consumer.hasEnded()) {
             return;
         }
-        if (paging && queue.memory().isMemoryLow()) {
+        if (queue.canPage() && queue.memory.isLow()) {
             consumer.shrinkWindow();
         }
         if (message.sizeBytes() >= OutputHold.MIN_BYTES) {
             consumer.unsent.add(consumer.writtenBytes() + consumer.unwrittenBytes(), message.sizeBytes(),
-                    queue.memory().holdOutput(consumer.client(), message, !consumer.isPresettled()));
+                    queue.memory.holdOutput(consumer.client(), message, !consumer.isPresettled()));
         }
     }
 
     /** Charges a presettled consumer's unsent bytes that have no hold. This may resume producers. */
     void updateInFlight(QueueConsumer consumer) {
         if (consumer.isPresettled()) {
-            queue.memory().addInFlightBytes(
+            queue.memory.adjust(
                     consumer.unsent.recharge(consumer.hasEnded() ? 0 : consumer.unwrittenBytes()));
         }
     }
@@ -60,7 +57,7 @@ final class ConsumerMemoryTracker {
                 allowances = new IdentityHashMap<>(1);
             }
             consumer.allowance = allowances.computeIfAbsent(
-                    consumer.client(), client -> new UnackedAllowance(queue.memory().unackedPool(), this::resume));
+                    consumer.client(), client -> new UnackedAllowance(queue.memory.unackedPool(), this::resume));
             consumer.allowance.consumers += consumer.hasEnded() ? 0 : 1;
         }
         return consumer.allowance;
@@ -70,7 +67,7 @@ final class ConsumerMemoryTracker {
         // Use a separate task: the caller may be in the middle of a settlement.
         queue.loop().execute(() -> {
             if (!queue.isRemoved()) {
-                consumers.all().forEach(consumers::offer);
+                queue.consumers.all().forEach(queue.consumers::offer);
                 dispatch.run();
             }
         });

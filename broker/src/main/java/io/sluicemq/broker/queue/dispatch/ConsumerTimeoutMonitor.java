@@ -2,10 +2,10 @@ package io.sluicemq.broker.queue.dispatch;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.SequencedMap;
@@ -23,13 +23,13 @@ public final class ConsumerTimeoutMonitor {
     /** The heap size of one dispatch time and its map entry. */
     private static final long ENTRY_BYTES = 72;
 
-    private final QueueContext queue;
+    private final QueueState queue;
     /** Not positive if the queue has no timeout. */
     private long queueTimeoutMillis;
     /** Null until a delivery has a timeout. */
     private Map<QueueConsumer, TrackedConsumer> tracked;
 
-    public ConsumerTimeoutMonitor(QueueContext queue) {
+    public ConsumerTimeoutMonitor(QueueState queue) {
         this.queue = queue;
     }
 
@@ -54,7 +54,7 @@ public final class ConsumerTimeoutMonitor {
             tracked = new LinkedHashMap<>();
         }
         tracked.computeIfAbsent(consumer, TrackedConsumer::new).dispatchNanos.put(entry, queue.loop().nanoTime());
-        queue.memory().addIndexBytes(ENTRY_BYTES);
+        queue.memory.adjust(ENTRY_BYTES);
     }
 
     public void onSettled(QueueEntry entry) {
@@ -66,7 +66,7 @@ public final class ConsumerTimeoutMonitor {
             owner.timer.cancel();
             tracked.remove(entry.consumer);
         }
-        queue.memory().addIndexBytes(-ENTRY_BYTES);
+        queue.memory.adjust(-ENTRY_BYTES);
     }
 
     private final class TrackedConsumer {
@@ -92,14 +92,14 @@ public final class ConsumerTimeoutMonitor {
             long millis = timeoutMillis(consumer);
             if (millis <= 0 || queue.isRemoved()) {
                 tracked.remove(consumer);
-                queue.memory().addIndexBytes(-ENTRY_BYTES * dispatchNanos.size());
+                queue.memory.adjust(-ENTRY_BYTES * dispatchNanos.size());
                 return;
             }
             long ageNanos = queue.loop().nanoTime() - dispatchNanos.firstEntry().getValue();
             long remainingNanos = TimeUnit.MILLISECONDS.toNanos(millis) - ageNanos;
             schedule(remainingNanos > 0 ? remainingNanos : REPEAT_NANOS);
             if (remainingNanos <= 0) {
-                queue.metrics().onLimitExceeded("delivery from " + queue + " over the consumer timeout");
+                queue.services.limitAudit().accept("delivery from " + queue + " over the consumer timeout");
                 String reason = "Timeout value used: " + millis + " ms, for queue '" + queue.name() + "'";
                 consumer.send(queue.loop(), () -> consumer.sink().onAckTimeout(reason));
             }

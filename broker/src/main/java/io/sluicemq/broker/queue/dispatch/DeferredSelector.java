@@ -4,10 +4,8 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.index.ReadyMessages;
-import io.sluicemq.broker.queue.pending.DequeueHandler;
+import io.sluicemq.broker.queue.pending.QueueState;
 
 /**
  * Applies a subscription's selector at the head of its queue, to the messages for which it was too expensive during
@@ -17,9 +15,7 @@ import io.sluicemq.broker.queue.pending.DequeueHandler;
 @LoopOwned
 final class DeferredSelector {
 
-    private final QueueContext queue;
-    private final ReadyMessages ready;
-    private final DequeueHandler dequeue;
+    private final QueueState queue;
     private final Runnable resume;
     // The last message that matched.
     private int matchedLevel = -1;
@@ -28,10 +24,8 @@ final class DeferredSelector {
     private boolean waiting;
 
     /** @param resume continues dispatch after a wait */
-    DeferredSelector(QueueContext queue, ReadyMessages ready, DequeueHandler dequeue, Runnable resume) {
+    DeferredSelector(QueueState queue, Runnable resume) {
         this.queue = queue;
-        this.ready = ready;
-        this.dequeue = dequeue;
         this.resume = resume;
     }
 
@@ -41,42 +35,42 @@ final class DeferredSelector {
 
     /** Removes messages until the first one matches and returns it; null if none is resident, or while waiting. */
     QueueEntry firstMatch() {
-        for (QueueEntry entry = ready.first(); entry != null && !waiting; entry = ready.first()) {
+        for (QueueEntry entry = queue.ready.first(); entry != null && !waiting; entry = queue.ready.first()) {
             long cost = queue.options().deferredCost(entry.message);
-            if (cost == 0 || ready.level(entry) == matchedLevel && entry.sequence == matchedSequence) {
+            if (cost == 0 || queue.ready.level(entry) == matchedLevel && entry.sequence == matchedSequence) {
                 return entry;
             }
             if (cost > MessageFilter.MAX_COST) {
                 boolean deadLetters = queue.options().deadLetters(DeadLetterEvent.Reason.REJECTED);
-                queue.metrics()
-                        .onLimitExceeded("selector of " + queue + " over the matching work limit; the message is "
+                queue.services.limitAudit().accept("selector of " + queue
+                        + " over the matching work limit; the message is "
                                 + (deadLetters ? "dead-lettered" : "treated as a match"));
                 if (!deadLetters) {
                     return markMatched(entry); // it may match, so dropping it could lose a confirmed message
                 }
                 entry.refusal = "the selector exceeds the matching work limit";
-                dequeue.evict(entry, DeadLetterEvent.Reason.REJECTED);
+                queue.dequeue.evict(entry, DeadLetterEvent.Reason.REJECTED);
             } else if (pay(cost)) {
                 if (queue.options().filter().matches(entry.message)) {
                     return markMatched(entry);
                 }
-                dequeue.discard(entry, RemovalReason.FILTERED);
+                queue.dequeue.discard(entry, RemovalReason.FILTERED);
             }
         }
         return null;
     }
 
     private QueueEntry markMatched(QueueEntry entry) {
-        matchedLevel = ready.level(entry);
+        matchedLevel = queue.ready.level(entry);
         matchedSequence = entry.sequence;
         return entry;
     }
 
     private boolean pay(long cost) {
-        waiting = cost > prepaidCost && !queue.matching().tryCharge(cost);
+        waiting = cost > prepaidCost && !queue.services.matching().tryCharge(cost);
         prepaidCost = 0;
         if (waiting) {
-            queue.matching().defer(cost, () -> {
+            queue.services.matching().defer(cost, () -> {
                 waiting = false;
                 prepaidCost = cost;
                 if (!queue.isRemoved()) {

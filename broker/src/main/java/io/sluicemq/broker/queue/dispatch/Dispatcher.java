@@ -1,24 +1,13 @@
 package io.sluicemq.broker.queue.dispatch;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
-import io.sluicemq.broker.queue.consumer.MessageGroups;
-import io.sluicemq.broker.queue.consumer.QueueConsumers;
-import io.sluicemq.broker.queue.consumer.UndeliverableHereIndex;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
-import io.sluicemq.broker.queue.index.ReadyMessages;
-import io.sluicemq.broker.queue.index.UnackedMessages;
-import io.sluicemq.broker.queue.paging.PagedEntryMapper;
 import io.sluicemq.broker.queue.paging.QueuePager;
-import io.sluicemq.broker.queue.pending.DequeueHandler;
-import io.sluicemq.broker.queue.pending.PendingMessages;
-import io.sluicemq.broker.queue.pending.RateMeter;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.List;
 
 /**
@@ -31,62 +20,28 @@ import java.util.List;
 @LoopOwned
 public final class Dispatcher {
 
-    private final QueueContext queue;
-    private final ReadyMessages ready;
-    private final PendingMessages pending;
-    private final DequeueHandler dequeue;
-    private final ExpiryScheduler expiry;
-    private final QueueConsumers consumers;
-    private final MessageGroups groups;
-    private final UndeliverableHereIndex undeliverable;
-    private final RateMeter rates;
-    private final Loop loop;
-    private final UnackedMessages unacked;
-    private final JournaledMessages journaled;
-    private final PagedEntryMapper mapper;
+    private final QueueState queue;
     private final PendingGets gets;
     private final ConsumerDrainTracker drains = new ConsumerDrainTracker(this);
     private final ConsumerMemoryTracker consumerMemory;
     /** Null if the queue has no selector. */
     private final DeferredSelector selector;
 
-    private SelectorScanner scanner;
-    private QueuePager pager;
+    private final SelectorScanner scanner;
+    private final QueuePager pager;
     private boolean dispatching;
     private boolean dispatchAgain;
     private boolean suspended;
     /** Whether consumers keep unused shared credit until the current page-in ends. */
     private boolean creditRetained;
 
-    public Dispatcher(
-            QueueContext queue, ReadyMessages ready, PendingMessages pending, DequeueHandler dequeue,
-            ExpiryScheduler expiry, QueueConsumers consumers, MessageGroups groups,
-            UndeliverableHereIndex undeliverable, RateMeter rates, UnackedMessages unacked,
-            JournaledMessages journaled, PagedEntryMapper mapper) {
+    public Dispatcher(QueueState queue, QueuePager pager) {
         this.queue = queue;
-        this.ready = ready;
-        this.pending = pending;
-        this.dequeue = dequeue;
-        this.expiry = expiry;
-        this.consumers = consumers;
-        this.groups = groups;
-        this.undeliverable = undeliverable;
-        this.rates = rates;
-        this.loop = queue.loop();
-        this.unacked = unacked;
-        this.journaled = journaled;
-        this.mapper = mapper;
-        this.gets = new PendingGets(queue, ready, pending, dequeue, this);
-        this.consumerMemory = new ConsumerMemoryTracker(queue, consumers, this::dispatch);
-        this.selector = queue.options().filter() == null
-                ? null
-                : new DeferredSelector(queue, ready, dequeue, this::onReadCompleted);
-        enablePaging(null);
-    }
-
-    public void enablePaging(QueuePager messages) {
-        pager = messages;
-        scanner = new SelectorScanner(queue, this, ready, messages, mapper, groups);
+        this.pager = pager;
+        this.scanner = new SelectorScanner(queue, pager, this);
+        this.gets = new PendingGets(queue, this);
+        this.consumerMemory = new ConsumerMemoryTracker(queue, this::dispatch);
+        this.selector = queue.options().filter() == null ? null : new DeferredSelector(queue, this::onReadCompleted);
     }
 
     /** Suspends deliveries while ready messages may be obsolete. Call {@link #onReadCompleted} after resuming. */
@@ -106,7 +61,7 @@ public final class Dispatcher {
             dispatchAgain = true;
             return;
         }
-        if (suspended || dequeue.isDeadLetterBacklogFull()) {
+        if (suspended || queue.dequeue.isDeadLetterBacklogFull()) {
             drains.check();
             return; // resumed when the dead-letter backlog shrinks
         }
@@ -123,7 +78,7 @@ public final class Dispatcher {
         } finally {
             dispatching = false;
         }
-        if (ready.size() > 0) {
+        if (queue.ready.size() > 0) {
             readAhead();
             requestCredit();
         } else if (!gets.isEmpty()) {
@@ -133,26 +88,26 @@ public final class Dispatcher {
     }
 
     public void dispatchNew() {
-        consumers.offerFiltering(groups.anyReady(), scanner.isReading());
+        queue.consumers.offerFiltering(queue.groups.anyReady(), scanner.isReading());
         dispatch();
     }
 
     /** Dispatches a newly paged message, which only filtering consumers can take out of order. */
     public void dispatchNewPaged() {
         // All consumers filter while a delayed group may occupy the resident messages.
-        if (consumers.hasFiltering() || groups.anyDelayed()) {
-            consumers.offerFiltering(groups.anyDelayed(), scanner.isReading());
+        if (queue.consumers.hasFiltering() || queue.groups.anyDelayed()) {
+            queue.consumers.offerFiltering(queue.groups.anyDelayed(), scanner.isReading());
             dispatch();
         }
     }
 
     private boolean dispatchOne() {
         boolean headResident = head() != null;
-        boolean grouped = groups.anyReady();
-        if (!headResident && (ready.size() == 0 || !grouped && !consumers.hasFiltering())) {
+        boolean grouped = queue.groups.anyReady();
+        if (!headResident && (queue.ready.size() == 0 || !grouped && !queue.consumers.hasFiltering())) {
             return false;
         }
-        QueueConsumer consumer = consumers.next(!headResident && !grouped);
+        QueueConsumer consumer = queue.consumers.next(!headResident && !grouped);
         if (consumer == null) {
             return false;
         }
@@ -161,35 +116,35 @@ public final class Dispatcher {
         if (entry == null) {
             if (!filters) {
                 // All resident messages had expired; keep the consumer available for the next page-in.
-                consumers.offer(consumer);
+                queue.consumers.offer(consumer);
             }
             // A filtering consumer rejoins the rotation after the next enqueue or read.
             consumer.mayMatch &= !filters || consumer.isScanPending();
             return true;
         }
         if (!filters && !(consumer.linkRule == null ? consumer.canReceive(entry) : consumer.matches(entry))) {
-            consumers.startScanning(consumer);
+            queue.consumers.startScanning(consumer);
             return true;
         }
         if (consumer.browses()) {
             deliverCopy(entry, consumer);
-            consumers.offer(consumer);
+            queue.consumers.offer(consumer);
             return true;
         }
-        QueueConsumer receiver = groups.chooseConsumer(entry, consumer);
+        QueueConsumer receiver = queue.groups.chooseConsumer(entry, consumer);
         if (receiver == null) {
-            consumers.offer(consumer);
+            queue.consumers.offer(consumer);
             return true;
         }
         take(entry, receiver);
-        consumers.offer(receiver);
-        consumers.offer(consumer);
-        entry.deliver(loop);
+        queue.consumers.offer(receiver);
+        queue.consumers.offer(consumer);
+        entry.deliver(queue.loop());
         return true;
     }
 
     private QueueEntry head() {
-        return selector == null ? ready.first() : selector.firstMatch();
+        return selector == null ? queue.ready.first() : selector.firstMatch();
     }
 
     /** Returns whether dispatch waits for the queue's selector to be evaluated. */
@@ -199,10 +154,10 @@ public final class Dispatcher {
 
     QueueEntry nextUnexpired() {
         QueueEntry entry = head();
-        if (pending.hasExpiring()) {
-            long now = loop.currentTimeMillis();
+        if (queue.pending.hasExpiring()) {
+            long now = queue.loop().currentTimeMillis();
             while (entry != null && isExpired(entry, now)) {
-                dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
+                queue.dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
                 entry = head();
             }
         }
@@ -211,21 +166,21 @@ public final class Dispatcher {
 
     QueueEntry nextFor(QueueConsumer consumer) {
         QueueEntry entry = scanner.next(consumer);
-        if (pending.hasExpiring()) {
-            long now = loop.currentTimeMillis();
+        if (queue.pending.hasExpiring()) {
+            long now = queue.loop().currentTimeMillis();
             while (entry != null && isExpired(entry, now)) {
-                dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
+                queue.dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
                 entry = scanner.next(consumer);
             }
         }
         if (entry != null) {
-            consumer.cursor().markScanned(ready.level(entry), entry.sequence);
+            consumer.cursor().markScanned(queue.ready.level(entry), entry.sequence);
         }
         return entry;
     }
 
     boolean isExpired(QueueEntry entry) {
-        return isExpired(entry, loop.currentTimeMillis());
+        return isExpired(entry, queue.loop().currentTimeMillis());
     }
 
     private static boolean isExpired(QueueEntry entry, long nowMillis) {
@@ -233,15 +188,15 @@ public final class Dispatcher {
     }
 
     private void requestCredit() {
-        if (!consumers.hasSharedCredit()) {
+        if (!queue.consumers.hasSharedCredit()) {
             return;
         }
-        QueueConsumer active = consumers.active();
+        QueueConsumer active = queue.consumers.active();
         if (active != null) {
             requestCredit(active);
             return;
         }
-        List<QueueConsumer> all = consumers.all();
+        List<QueueConsumer> all = queue.consumers.all();
         for (int i = 0; i < all.size(); i++) {
             requestCredit(all.get(i));
         }
@@ -249,30 +204,31 @@ public final class Dispatcher {
 
     /** Skips a consumer without a match: two of them would pass the shared credit back and forth forever. */
     private void requestCredit(QueueConsumer consumer) {
-        boolean scans = consumer.filters() || groups.anyReady();
-        boolean headAvailable = ready.first() != null || pager != null && pager.readsHeadOnDemand();
+        boolean scans = consumer.filters() || queue.groups.anyReady();
+        boolean headAvailable = queue.ready.first() != null || pager.readsHeadOnDemand();
         if (scans ? consumer.mayMatch : headAvailable && !awaitsSelector()) {
-            consumer.requestCredit(loop);
+            consumer.requestCredit(queue.loop());
         }
     }
 
     public void readAhead() {
-        if (pager != null && hasDemand()) {
+        if (hasDemand()) {
             pager.readAhead();
         }
     }
 
     private boolean hasDemand() {
-        return consumers.hasUnfiltered() || needsHead();
+        return queue.consumers.hasUnfiltered() || needsHead();
     }
 
     /** Returns whether a get needs the first message, or the queue's selector, which discards only at the head. */
     public boolean needsHead() {
-        return !gets.isEmpty() || selector != null && consumers.hasNonBrowsing() && !consumers.hasUnfiltered();
+        return !gets.isEmpty() || selector != null && queue.consumers.hasNonBrowsing()
+                && !queue.consumers.hasUnfiltered();
     }
 
     private void take(QueueEntry entry, QueueConsumer consumer) {
-        pending.remove(entry);
+        queue.pending.remove(entry);
         assign(entry, consumer);
     }
 
@@ -280,55 +236,58 @@ public final class Dispatcher {
     void assign(QueueEntry entry, QueueConsumer consumer) {
         entry.assignTo(consumer);
         consumer.onDelivered(entry.windowBytes());
-        consumerMemory.onDelivered(consumer, entry.message, pager != null);
-        consumers.onDelivered(consumer, groups.anyReady());
-        groups.onDelivered(entry, consumer);
+        consumerMemory.onDelivered(consumer, entry.message);
+        queue.consumers.onDelivered(consumer, queue.groups.anyReady());
+        queue.groups.onDelivered(entry, consumer);
         if (consumer.isPresettled()) {
             if (entry.refusedBy != null) {
-                undeliverable.onRemoved(entry);
+                queue.undeliverable.onRemoved(entry);
             }
-            dequeue.removePresettled(entry);
+            queue.dequeue.removePresettled(entry);
             consumerMemory.updateInFlight(consumer);
         } else {
             awaitAck(entry);
         }
-        expiry.onRemoved(entry);
+        queue.expiryIndex.onRemoved(entry);
         queue.onDispatched(entry);
-        rates.countOut();
-        queue.metrics().onDelivered(entry.redelivered);
+        queue.rates.countOut();
+        queue.counters().add(Counter.DELIVERED, 1);
+        if (entry.redelivered) {
+            queue.counters().add(Counter.REDELIVERED, 1);
+        }
     }
 
     private void awaitAck(QueueEntry entry) {
         entry.slot = entry.consumer.writtenBytes() + entry.consumer.unwrittenBytes();
-        unacked.add(entry);
-        queue.metrics().addCounts(0, 0, 1);
-        if (entry.isJournaled() && journaled.onDelivered(entry)) {
-            queue.journal().recordDelivered();
+        queue.unacked.add(entry);
+        queue.counters().add(Counter.UNSETTLED_MESSAGES, 1);
+        if (entry.isJournaled() && queue.journaled.onDelivered(entry)) {
+            queue.journal.recordDelivered();
         }
     }
 
     /** Delivers a new message to a filtering consumer that has scanned all earlier ones, avoiding a page-out. */
     public boolean tryDispatchDirectly(
             Message message, int level, long position, int share, long expiresAt, boolean waited) {
-        if (!consumers.hasFiltering() || groups.anyReady() && consumers.hasUnfiltered()
-                || waited && expiresAt <= loop.currentTimeMillis()
+        if (!queue.consumers.hasFiltering() || queue.groups.anyReady() && queue.consumers.hasUnfiltered()
+                || waited && expiresAt <= queue.loop().currentTimeMillis()
                 || queue.options().lastValueKey() != null
-                || dispatching || pager == null || dequeue.isDeadLetterBacklogFull()
-                || ready.resident() == 0 && !ready.hasPaged(level)) {
+                || dispatching || !queue.canPage() || queue.dequeue.isDeadLetterBacklogFull()
+                || queue.ready.resident() == 0 && !queue.ready.hasPaged(level)) {
             return false;
         }
-        QueueEntry entry = new QueueEntry(queue, message, ready.nextSequence(level), expiresAt);
+        QueueEntry entry = new QueueEntry(queue, message, queue.ready.nextSequence(level), expiresAt);
         entry.waited = waited;
         dispatching = true;
-        QueueConsumer receiver = scanner.findReceiver(entry, level, consumers);
+        QueueConsumer receiver = scanner.findReceiver(entry, level, queue.consumers);
         dispatching = false;
         if (receiver != null) {
-            ready.takeSequence(level);
+            queue.ready.takeSequence(level);
             entry.position = position;
             entry.share = share;
-            queue.memory().retain(message);
+            queue.memory.retain(message);
             assign(entry, receiver);
-            entry.deliver(loop);
+            entry.deliver(queue.loop());
         }
         if (dispatchAgain) {
             dispatch();
@@ -364,14 +323,14 @@ public final class Dispatcher {
     }
 
     boolean canTake(QueueConsumer consumer) {
-        return (gets.isNext(consumer) || consumer.canTake() && consumers.isEligible(consumer))
+        return (gets.isNext(consumer) || consumer.canTake() && queue.consumers.isEligible(consumer))
                 && !suspended
-                && !dequeue.isDeadLetterBacklogFull();
+                && !queue.dequeue.isDeadLetterBacklogFull();
     }
 
     void offer(QueueConsumer consumer) {
         if (!consumer.hasEnded()) {
-            consumers.offer(consumer);
+            queue.consumers.offer(consumer);
         }
     }
 
@@ -397,9 +356,9 @@ public final class Dispatcher {
             gets.completePaged(entry);
             return;
         }
-        pending.onRemoved(entry);
+        queue.pending.onRemoved(entry);
         assign(entry, consumer);
-        entry.deliver(loop);
+        entry.deliver(queue.loop());
     }
 
     /** Delivers a copy to a browser. */
@@ -407,16 +366,16 @@ public final class Dispatcher {
         QueueEntry copy = entry.copy();
         copy.assignTo(consumer);
         consumer.onDelivered(copy.windowBytes());
-        consumerMemory.onDelivered(consumer, copy.message, pager != null);
+        consumerMemory.onDelivered(consumer, copy.message);
         consumerMemory.updateInFlight(consumer);
-        queue.metrics().onDelivered(false);
-        copy.deliver(loop);
+        queue.counters().add(Counter.DELIVERED, 1);
+        copy.deliver(queue.loop());
     }
 
     /** Dispatches to a consumer that may have gained capacity. */
     public void reoffer(QueueConsumer consumer) {
         if (!consumer.hasEnded() && !queue.isRemoved()) {
-            consumers.offer(consumer);
+            queue.consumers.offer(consumer);
             dispatch();
         }
     }
@@ -424,23 +383,23 @@ public final class Dispatcher {
     public void grant(QueueConsumer consumer, int messages) {
         consumer.grant(messages);
         if (queue.isRemoved() || consumer.hasEnded()) {
-            consumer.returnUnusedCredit(loop);
+            consumer.returnUnusedCredit(queue.loop());
             return;
         }
         reoffer(consumer);
-        if (pager != null && pager.isLoading() && pager.readsHeadOnDemand()) {
+        if (pager.isLoading() && pager.readsHeadOnDemand()) {
             creditRetained = true;
         } else if (!consumer.isScanPending()) {
-            consumer.returnUnusedCredit(loop); // another consumer of the same client may need it
+            consumer.returnUnusedCredit(queue.loop()); // another consumer of the same client may need it
         }
     }
 
     private void returnRetainedCredit() {
         if (creditRetained && !pager.isLoading()) {
             creditRetained = false;
-            for (QueueConsumer consumer : List.copyOf(consumers.all())) {
+            for (QueueConsumer consumer : List.copyOf(queue.consumers.all())) {
                 if (!consumer.isScanPending()) {
-                    consumer.returnUnusedCredit(loop);
+                    consumer.returnUnusedCredit(queue.loop());
                 }
             }
         }
@@ -470,8 +429,8 @@ public final class Dispatcher {
 
     public void drain(QueueConsumer consumer, Runnable callback) {
         drains.add(
-                consumer, pager == null ? 0 : pager.loaded() + ready.size() - ready.resident(),
-                consumer.filters() ? ready.nextSequences() : null, callback);
+                consumer, pager.loaded() + queue.ready.size() - queue.ready.resident(),
+                consumer.filters() ? queue.ready.nextSequences() : null, callback);
         reoffer(consumer);
         drains.check();
     }
@@ -489,8 +448,8 @@ public final class Dispatcher {
         if (dispatching || suspended) {
             return false; // checked again when dispatch ends
         }
-        if (ready.size() == 0 || !consumer.hasDemand() || !consumers.isEligible(consumer)
-                || dequeue.isDeadLetterBacklogFull()) {
+        if (queue.ready.size() == 0 || !consumer.hasDemand() || !queue.consumers.isEligible(consumer)
+                || queue.dequeue.isDeadLetterBacklogFull()) {
             return true;
         }
         if (awaitsSelector()) {
@@ -501,7 +460,7 @@ public final class Dispatcher {
             return !consumer.cursor().yielded && !pager.mayScan() || ends != null && consumer.cursor().hasReached(ends);
         }
         return consumer.isWindowOpen()
-                && (pager == null || !pager.isLoading() || pager.loaded() >= pageInTarget);
+                && (!pager.isLoading() || pager.loaded() >= pageInTarget);
     }
 
     /** Delivers the first ready message or runs {@code ifEmpty}; asynchronously if a page-in is needed. */

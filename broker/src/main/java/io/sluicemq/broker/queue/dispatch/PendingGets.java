@@ -3,12 +3,9 @@ package io.sluicemq.broker.queue.dispatch;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.index.ReadyMessages;
-import io.sluicemq.broker.queue.pending.DequeueHandler;
-import io.sluicemq.broker.queue.pending.PendingMessages;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.ArrayDeque;
 import java.util.function.Consumer;
 
@@ -21,23 +18,13 @@ final class PendingGets {
 
     private record PendingGet(QueueConsumer receiver, Runnable ifEmpty) {}
 
-    private final QueueContext queue;
-    private final ReadyMessages ready;
-    private final PendingMessages pending;
-    private final DequeueHandler dequeue;
+    private final QueueState queue;
     private final Dispatcher dispatcher;
-    private final Loop loop;
     private final ArrayDeque<PendingGet> gets = new ArrayDeque<>(0);
 
-    PendingGets(
-            QueueContext queue, ReadyMessages ready, PendingMessages pending, DequeueHandler dequeue,
-            Dispatcher dispatcher) {
+    PendingGets(QueueState queue, Dispatcher dispatcher) {
         this.queue = queue;
-        this.ready = ready;
-        this.pending = pending;
-        this.dequeue = dequeue;
         this.dispatcher = dispatcher;
-        this.loop = queue.loop();
     }
 
     void add(QueueConsumer receiver, Runnable ifEmpty) {
@@ -58,20 +45,20 @@ final class PendingGets {
 
     /** Completes the next get with an entry that its scan extracted from the paged index. */
     void completePaged(QueueEntry entry) {
-        complete(entry, pending::onRemoved);
-        loop.execute(this::serve); // the scanner is still offering its batch
+        complete(entry, queue.pending::onRemoved);
+        queue.loop().execute(this::serve); // the scanner is still offering its batch
     }
 
     /** Completes the pending gets whose result is known. */
     void serve() {
         while (!gets.isEmpty()) {
             boolean removed = queue.isRemoved();
-            if (!removed && (dispatcher.isSuspended() || dequeue.isDeadLetterBacklogFull())) {
+            if (!removed && (dispatcher.isSuspended() || queue.dequeue.isDeadLetterBacklogFull())) {
                 return; // resumed when the dead-letter backlog shrinks
             }
             QueueConsumer receiver = gets.peek().receiver;
             QueueEntry entry = null;
-            if (!removed && ready.size() > 0) {
+            if (!removed && queue.ready.size() > 0) {
                 if (receiver.isScanPending()) {
                     return;
                 }
@@ -83,8 +70,8 @@ final class PendingGets {
             if (entry != null && !receiver.scans && !receiver.canReceive(entry)) {
                 receiver.scans = true;
             } else if (entry != null) {
-                complete(entry, pending::remove);
-            } else if (removed || ready.size() == 0 || receiver.scans && !receiver.isScanPending()) {
+                complete(entry, queue.pending::remove);
+            } else if (removed || queue.ready.size() == 0 || receiver.scans && !receiver.isScanPending()) {
                 gets.poll().ifEmpty.run();
             } else if (receiver.scans) {
                 dispatcher.dispatch(); // starts the scan's read
@@ -98,15 +85,15 @@ final class PendingGets {
 
     private void complete(QueueEntry entry, Consumer<QueueEntry> removeFromReady) {
         QueueConsumer receiver = gets.poll().receiver;
-        OutputHold hold = queue.memory().holdOutput(null, entry.message, !receiver.isPresettled());
+        OutputHold hold = queue.memory.holdOutput(null, entry.message, !receiver.isPresettled());
         removeFromReady.accept(entry);
         dispatcher.assign(entry, receiver);
-        entry.remaining = ready.size();
-        entry.deliver(loop);
+        entry.remaining = queue.ready.size();
+        entry.deliver(queue.loop());
         if (hold != OutputHold.NONE) {
             // By then the protocol has its own hold.
             Loop client = receiver.clientLoop();
-            receiver.send(loop, () -> client.send(loop, hold::release));
+            receiver.send(queue.loop(), () -> client.send(queue.loop(), hold::release));
         }
     }
 }

@@ -1,12 +1,12 @@
 package io.sluicemq.broker.queue.dispatch;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.consumer.MessageGroups;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import io.sluicemq.broker.queue.index.UnackedMessages;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.List;
 import java.util.PriorityQueue;
 import java.util.concurrent.TimeUnit;
@@ -36,11 +36,8 @@ public final class RedeliveryScheduler {
         }
     }
 
-    private final QueueContext queue;
-    private final UnackedMessages unacked;
-    private final MessageGroups groups;
+    private final QueueState queue;
     private final Consumer<QueueEntry> requeue;
-    private final Runnable onChanged;
     /** Null while no message is delayed. */
     private PriorityQueue<DelayedEntry> heap;
     /** Null until first needed. */
@@ -49,15 +46,9 @@ public final class RedeliveryScheduler {
     private Loop.Timer timer;
     private long sizeBytes;
 
-    /** @param onChanged runs after due messages were requeued, and when {@link #isFull} may have become false */
-    RedeliveryScheduler(
-            QueueContext queue, UnackedMessages unacked, MessageGroups groups, Consumer<QueueEntry> requeue,
-            Runnable onChanged) {
+    RedeliveryScheduler(QueueState queue, Consumer<QueueEntry> requeue) {
         this.queue = queue;
-        this.unacked = unacked;
-        this.groups = groups;
         this.requeue = requeue;
-        this.onChanged = onChanged;
     }
 
     public int size() {
@@ -76,22 +67,23 @@ public final class RedeliveryScheduler {
     /** Starts the delay of a settled entry. */
     void add(QueueEntry entry) {
         if (allowance == null) {
-            allowance = new UnackedAllowance(queue.memory().unackedPool(), () -> queue.loop().execute(onChanged));
+            allowance = new UnackedAllowance(
+                    queue.memory.unackedPool(), () -> queue.loop().execute(queue::onRedeliveriesChanged));
         }
         if (heap == null) {
             heap = new PriorityQueue<>();
         }
         entry.markDelayed();
-        unacked.add(entry);
-        groups.onDelayed(entry);
+        queue.unacked.add(entry);
+        queue.groups.onDelayed(entry);
         allowance.add(entry.message);
         sizeBytes += entry.message.sizeBytes();
-        queue.metrics().addScheduled(1);
+        queue.counters().add(Counter.DELAYED_MESSAGES, 1);
         insert(entry, queue.loop().nanoTime());
         if (heap.peek().entry == entry) {
             restartTimer();
         }
-        queue.memory().addIndexBytes(ENTRY_BYTES);
+        queue.memory.adjust(ENTRY_BYTES);
     }
 
     private void insert(QueueEntry entry, long failedAtNanos) {
@@ -141,7 +133,7 @@ public final class RedeliveryScheduler {
             requeueFirst();
         }
         restartTimer();
-        onChanged.run();
+        queue.onRedeliveriesChanged();
     }
 
     private void requeueFirst() {
@@ -150,12 +142,12 @@ public final class RedeliveryScheduler {
             heap = null;
         }
         String group = entry.group();
-        unacked.remove(entry);
+        queue.unacked.remove(entry);
         allowance.remove(entry.message);
         sizeBytes -= entry.message.sizeBytes();
-        queue.metrics().addScheduled(-1);
+        queue.counters().add(Counter.DELAYED_MESSAGES, -1);
         requeue.accept(entry);
-        groups.onDelayEnded(group);
-        queue.memory().addIndexBytes(-ENTRY_BYTES);
+        queue.groups.onDelayEnded(group);
+        queue.memory.adjust(-ENTRY_BYTES);
     }
 }

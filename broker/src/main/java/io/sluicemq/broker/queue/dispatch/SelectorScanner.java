@@ -2,11 +2,8 @@ package io.sluicemq.broker.queue.dispatch;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.consumer.MessageGroups;
 import io.sluicemq.broker.queue.consumer.QueueConsumers;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.ConsumerCursor;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
@@ -14,8 +11,8 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.index.ResidentMessageList;
-import io.sluicemq.broker.queue.paging.PagedEntryMapper;
 import io.sluicemq.broker.queue.paging.QueuePager;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,14 +34,11 @@ final class SelectorScanner {
     /** Cheaper evaluations are bounded by their number alone, so that ordinary selectors cause no extra yields. */
     private static final long MIN_COUNTED_COST = 1024;
 
-    private final QueueContext queue;
+    private final QueueState queue;
     private final Dispatcher dispatcher;
     private final ReadyMessages ready;
-    private final Loop loop;
     private final QueuePager pager;
-    private final PagedEntryMapper mapper;
     private final BiPredicate<QueueConsumer, QueueEntry> accepts;
-    private final MessageGroups groups;
     private final BiPredicate<QueueConsumer, QueueEntry> mustYield = this::mustYield;
     private final List<QueueConsumer> waiting = new ArrayList<>(0);
     private List<QueueConsumer> yielded = new ArrayList<>(0);
@@ -53,36 +47,31 @@ final class SelectorScanner {
     private ScanBatch batch;
     private long reads;
 
-    SelectorScanner(
-            QueueContext queue, Dispatcher dispatcher, ReadyMessages ready, QueuePager pager, PagedEntryMapper mapper,
-            MessageGroups groups) {
+    SelectorScanner(QueueState queue, QueuePager pager, Dispatcher dispatcher) {
         this.queue = queue;
-        this.dispatcher = dispatcher;
-        this.ready = ready;
-        this.loop = queue.loop();
         this.pager = pager;
-        this.mapper = mapper;
-        this.groups = groups;
-        this.accepts = groups::accepts;
+        this.dispatcher = dispatcher;
+        this.ready = queue.ready;
+        this.accepts = queue.groups::accepts;
     }
 
     /** Pays for evaluating the message, or returns true and continues the consumer's scan on its next turn. */
     private boolean mustYield(QueueConsumer consumer, QueueEntry entry) {
-        long cost = Math.min(groups.cost(consumer, entry), MessageFilter.MAX_COST);
+        long cost = Math.min(queue.groups.cost(consumer, entry), MessageFilter.MAX_COST);
         if (cost < MIN_COUNTED_COST) {
             return false;
         }
         if (consumer.filterCost(entry) > MessageFilter.MAX_COST) {
-            queue.metrics().onLimitExceeded("selector of consumer '" + consumer.spec().tag() + "' on " + queue
+            queue.services.limitAudit().accept("selector of consumer '" + consumer.spec().tag() + "' on " + queue
                     + " over the matching work limit; the consumer skips the message");
             return false;
         }
         ConsumerCursor cursor = consumer.cursor();
-        boolean paid = cost <= cursor.prepaidCost || queue.matching().tryCharge(cost);
+        boolean paid = cost <= cursor.prepaidCost || queue.services.matching().tryCharge(cost);
         cursor.prepaidCost = 0;
         if (!paid) {
             cursor.yielded = true;
-            queue.matching().defer(cost, () -> {
+            queue.services.matching().defer(cost, () -> {
                 cursor.prepaidCost = cost;
                 resume(List.of(consumer));
             });
@@ -132,7 +121,7 @@ final class SelectorScanner {
             consumer.cursor().yielded = true;
             yielded.add(consumer);
             if (yielded.size() == 1) {
-                loop.execute(this::resume);
+                queue.loop().execute(this::resume);
             }
         }
     }
@@ -152,7 +141,7 @@ final class SelectorScanner {
         dispatcher.onScanCompleted();
         for (QueueConsumer consumer : all) {
             if (!consumer.isScanPending()) {
-                consumer.returnUnusedCredit(loop);
+                consumer.returnUnusedCredit(queue.loop());
             }
         }
     }
@@ -262,7 +251,7 @@ final class SelectorScanner {
             return false;
         }
         if (!pager.mayScan()) {
-            waiting.forEach(consumer -> consumer.returnUnusedCredit(loop));
+            waiting.forEach(consumer -> consumer.returnUnusedCredit(queue.loop()));
             return false;
         }
         QueueConsumer first = null;
@@ -303,10 +292,10 @@ final class SelectorScanner {
         ScanBatch next = new ScanBatch(first, level, from, sequences, locations, count, positions);
         batch = next;
         if (toRead == 0) {
-            loop.execute(() -> next.onComplete(0, null));
+            queue.loop().execute(() -> next.onComplete(0, null));
         } else {
             long bytes = ready.paged(level).bytesToRead(sequences[0], sequences[count - 1]);
-            queue.journal().read(positions, toRead, bytes, next);
+            queue.journal.read(positions, toRead, bytes, next);
         }
         return false;
     }
@@ -364,7 +353,7 @@ final class SelectorScanner {
             dispatcher.onScanCompleted();
             for (QueueConsumer consumer : all) {
                 if (!consumer.isScanPending()) {
-                    consumer.returnUnusedCredit(loop);
+                    consumer.returnUnusedCredit(queue.loop());
                 }
             }
         }
@@ -408,7 +397,7 @@ final class SelectorScanner {
         private boolean offer(PagedIndex index, long sequence, Message message, Message read) {
             long location = index.location(sequence);
             long key = location == PagedIndex.IN_MEMORY ? PagedIndex.pinnedKey(level, sequence) : location;
-            QueueEntry probe = mapper.probe(message, sequence, key, index.expiresAt(sequence));
+            QueueEntry probe = pager.mapper().probe(message, sequence, key, index.expiresAt(sequence));
             boolean expired = dispatcher.isExpired(probe);
             boolean proceed = false;
             QueueConsumer receiver = null;

@@ -1,27 +1,21 @@
 package io.sluicemq.broker.queue.enqueue;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.consumer.QueueConsumers;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
 import io.sluicemq.broker.queue.index.PagedIndex;
-import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.QueuePager;
-import io.sluicemq.broker.queue.pending.DequeueHandler;
-import io.sluicemq.broker.queue.pending.PendingMessages;
-import io.sluicemq.broker.queue.pending.ProducerThrottle;
-import io.sluicemq.broker.queue.pending.RateMeter;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.List;
 
 /**
@@ -31,47 +25,29 @@ import java.util.List;
 @LoopOwned
 public final class EnqueueHandler {
 
-    private final QueueContext queue;
+    private final QueueState queue;
     private final QueueOptions options;
-    private final ReadyMessages ready;
-    private final PendingMessages pending;
     private final ScheduledDeliveryHandler scheduled;
     private final OverflowPolicyHandler overflow;
-    private final DequeueHandler dequeue;
     private final Dispatcher dispatcher;
     private final ExpiryScheduler expiry;
-    private final QueueConsumers consumers;
-    private final ProducerThrottle throttle;
-    private final RateMeter rates;
     /** Null unless this is a last-value queue. */
     private final LastValueIndex lastValues;
 
-    private final Loop loop;
-    private QueuePager pager;
+    private final QueuePager pager;
 
     public EnqueueHandler(
-            QueueContext queue, ReadyMessages ready, PendingMessages pending, ScheduledDeliveryHandler scheduled,
-            OverflowPolicyHandler overflow, DequeueHandler dequeue, Dispatcher dispatcher, ExpiryScheduler expiry,
-            QueueConsumers consumers, ProducerThrottle throttle, RateMeter rates, LastValueIndex lastValues) {
-        this.lastValues = lastValues;
+            QueueState queue, QueuePager pager, ExpiryScheduler expiry, Dispatcher dispatcher,
+            ScheduledDeliveryHandler scheduled, OverflowPolicyHandler overflow, LastValueIndex lastValues) {
         this.queue = queue;
-        this.options = queue.options();
-        this.ready = ready;
-        this.pending = pending;
+        this.pager = pager;
+        this.expiry = expiry;
+        this.dispatcher = dispatcher;
         this.scheduled = scheduled;
         this.overflow = overflow;
-        this.dequeue = dequeue;
-        this.dispatcher = dispatcher;
-        this.expiry = expiry;
-        this.consumers = consumers;
-        this.throttle = throttle;
-        this.rates = rates;
-        this.loop = queue.loop();
+        this.lastValues = lastValues;
+        this.options = queue.options();
         scheduled.whenDue(this::onDue, this::onBatchEnd);
-    }
-
-    public void enablePaging(QueuePager messages) {
-        pager = messages;
     }
 
     public BrokerError enqueue(Message message, long position, int share, boolean reserved, Producer producer) {
@@ -81,27 +57,28 @@ public final class EnqueueHandler {
         BrokerError rejection = overflow.rejection(message);
         if (rejection != null) {
             if (queue.options().overflow() == QueueOptions.OverflowPolicy.REJECT_PUBLISH_DLX) {
-                dequeue.deadLetter(message, DeadLetterEvent.Reason.MAX_LENGTH, position, share, QueueEntry.NEVER, null);
-                queue.memory().releaseUnretained(message);
+                queue.dequeue.deadLetter(message, DeadLetterEvent.Reason.MAX_LENGTH, position, share, QueueEntry.NEVER,
+                        null);
+                queue.memory.releaseUnretained(message);
             } else {
-                queue.metrics().onDropped(DeadLetterEvent.Reason.MAX_LENGTH);
-                dequeue.releaseRejected(message, position, share, true);
+                queue.counters().addDropped(DeadLetterEvent.Reason.MAX_LENGTH);
+                queue.dequeue.releaseRejected(message, position, share, true);
             }
             return rejection;
         }
         add(message, position, share);
-        if (producer != null && consumers.hasLocal() && ready.size() > 0 && !queue.isPaused()
+        if (producer != null && queue.consumers.hasLocal() && queue.ready.size() > 0 && !queue.isPaused()
                 && !dispatcher.awaitsSelector()) {
-            throttle.onEnqueued(producer, ready.size(), pending.bodyBytes());
+            queue.throttle.onEnqueued(producer, queue.ready.size(), queue.pending.bodyBytes());
         }
         return null;
     }
 
-    public void enqueuePromised(List<CommittedMessage> messages, boolean journaledQueue, boolean reserved) {
+    public void enqueuePromised(List<CommittedMessage> messages, boolean reserved) {
         boolean anyPaged = false;
         for (CommittedMessage each : messages) {
-            long location = each.location(journaledQueue);
-            int share = each.share(journaledQueue);
+            long location = each.location(queue.durable);
+            int share = each.share(queue.durable);
             if (each.message() == null) {
                 enqueuePaged(each.metadata(), each.charge(), location, share, reserved);
                 anyPaged = true;
@@ -121,54 +98,54 @@ public final class EnqueueHandler {
         boolean fits = overflow.tryCount(message.sizeBytes(), reserved);
         if (!fits || queue.isRemoved() || isExcludedByNoLocal(message.publisher())) {
             if (fits || reserved) {
-                dequeue.releaseAccounts(message.sizeBytes(), charge);
+                queue.dequeue.releaseAccounts(message.sizeBytes(), charge);
             } else if (charge != null) {
-                charge.onRemoved(loop);
+                charge.onRemoved(queue.loop());
             }
             if (PagedIndex.isTransient(location)) {
-                queue.journal().releaseTransient(PagedIndex.position(location), share);
+                queue.journal.releaseTransient(PagedIndex.position(location), share);
             } else {
-                queue.journal().recordRemoval(location, share, null);
+                queue.journal.recordRemoval(location, share, null);
             }
             return;
         }
-        rates.countIn();
+        queue.rates.countIn();
         ScheduledMessage entry = new ScheduledMessage(
-                ready.level(message.priority()), location, share, message.headerBytes(), message.bodyBytes(),
+                queue.ready.level(message.priority()), location, share, message.headerBytes(), message.bodyBytes(),
                 expiry.expiresAt(message.ttlMillis()), message.notBeforeMillis(), null, charge);
-        if (message.notBeforeMillis() > loop.currentTimeMillis()) {
+        if (message.notBeforeMillis() > queue.loop().currentTimeMillis()) {
             scheduled.add(entry);
             scheduled.startTimer();
-            queue.metrics().addScheduled(1);
+            queue.counters().add(Counter.DELAYED_MESSAGES, 1);
         } else {
             pager.appendScheduled(entry);
-            pending.onAdded(entry.bodyBytes, entry.expiresAtMillis);
+            queue.pending.onAdded(entry.bodyBytes, entry.expiresAtMillis);
         }
     }
 
     /** Counts a message in the account; returns false if it is dropped instead. */
     private boolean admit(Message message, long position, int share, boolean reserved) {
         if (!overflow.tryCount(message.sizeBytes(), reserved)) {
-            dequeue.releaseRejected(message, position, share, reserved);
+            queue.dequeue.releaseRejected(message, position, share, reserved);
             return false;
         }
         if (queue.isRemoved() || (options.noLocal() && isExcludedByNoLocal(message.publisher()))) {
-            dequeue.releaseRejected(message, position, share, true);
+            queue.dequeue.releaseRejected(message, position, share, true);
             return false;
         }
         return true;
     }
 
     private boolean isExcludedByNoLocal(Object publisher) {
-        return options.noLocal() && queue.owner() != null && publisher == queue.owner();
+        return options.noLocal() && queue.owner != null && publisher == queue.owner;
     }
 
     private void add(Message message, long position, int share) {
-        rates.countIn();
+        queue.rates.countIn();
         long expiresAt = expiry.expiresAt(message);
-        if (message.notBeforeMillis() != 0 && message.notBeforeMillis() > loop.currentTimeMillis()) {
-            scheduled.add(ready.level(message.priority()), message, position, share, expiresAt);
-            queue.metrics().addScheduled(1);
+        if (message.notBeforeMillis() != 0 && message.notBeforeMillis() > queue.loop().currentTimeMillis()) {
+            scheduled.add(queue.ready.level(message.priority()), message, position, share, expiresAt);
+            queue.counters().add(Counter.DELAYED_MESSAGES, 1);
         } else {
             append(message, position, share, expiresAt, false);
         }
@@ -176,12 +153,12 @@ public final class EnqueueHandler {
 
     /** @param waited whether the message was scheduled and so may have expired already */
     private void append(Message message, long position, int share, long expiresAt, boolean waited) {
-        int level = ready.level(message.priority());
+        int level = queue.ready.level(message.priority());
         if (dispatcher.tryDispatchDirectly(message, level, position, share, expiresAt, waited)) {
             return;
         }
-        if (pager != null && pager.tryAppend(level, position, share, message, expiresAt)) {
-            pending.onAdded(message.body().length, expiresAt);
+        if (pager.tryAppend(level, position, share, message, expiresAt)) {
+            queue.pending.onAdded(message.body().length, expiresAt);
             if (lastValues != null) {
                 lastValues.onAppended(message, level, position);
                 dispatcher.readAhead(); // the last resident message may have been replaced
@@ -193,12 +170,12 @@ public final class EnqueueHandler {
             dispatcher.dispatchNewPaged();
             return;
         }
-        QueueEntry entry = new QueueEntry(queue, message, ready.takeSequence(level), expiresAt);
+        QueueEntry entry = new QueueEntry(queue, message, queue.ready.takeSequence(level), expiresAt);
         entry.position = position;
         entry.share = share;
         entry.waited = waited;
-        queue.memory().retain(message);
-        pending.append(entry);
+        queue.memory.retain(message);
+        queue.pending.append(entry);
         if (lastValues != null) {
             lastValues.onAppended(message, level, position);
         }
@@ -209,20 +186,18 @@ public final class EnqueueHandler {
                 expiry.track(entry);
             }
             overflow.dropOverflow();
-            if (pager != null) {
-                pager.trim();
-            }
+            pager.trim();
         }
     }
 
     private void onDue(ScheduledMessage entry) {
-        queue.metrics().addScheduled(-1);
+        queue.counters().add(Counter.DELAYED_MESSAGES, -1);
         if (entry.message != null) {
             append(entry.message, QueueEntry.NOT_JOURNALED, 0, entry.expiresAtMillis, true);
             return;
         }
         pager.appendScheduled(entry);
-        pending.onAdded(entry.bodyBytes, entry.expiresAtMillis);
+        queue.pending.onAdded(entry.bodyBytes, entry.expiresAtMillis);
     }
 
     private void onBatchEnd() {

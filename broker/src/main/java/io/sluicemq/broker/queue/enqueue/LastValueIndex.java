@@ -4,14 +4,12 @@ import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
-import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.paging.QueuePager;
-import io.sluicemq.broker.queue.pending.DequeueHandler;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -46,31 +44,20 @@ public final class LastValueIndex {
     /** The sequence numbers from {@code from}, inclusive, to {@code to}, exclusive. */
     private record Range(int level, long from, long to) {}
 
-    private final QueueContext queue;
-    private final ReadyMessages ready;
-    private final DequeueHandler dequeue;
+    private final QueueState queue;
     private final Dispatcher dispatcher;
-    private final Runnable onScanned;
     private final ArrayDeque<Range> unscanned = new ArrayDeque<>(0);
     /** Keys are hashed like duplicate IDs, so that every entry has the same size. */
     private Map<DuplicateId, Value> values = new HashMap<>();
 
-    private QueuePager pager;
+    private final QueuePager pager;
     private boolean scanning;
     private boolean sweepScheduled;
 
-    public LastValueIndex(
-            QueueContext queue, ReadyMessages ready, DequeueHandler dequeue, Dispatcher dispatcher,
-            Runnable onScanned) {
+    public LastValueIndex(QueueState queue, QueuePager pager, Dispatcher dispatcher) {
         this.queue = queue;
-        this.ready = ready;
-        this.dequeue = dequeue;
+        this.pager = pager;
         this.dispatcher = dispatcher;
-        this.onScanned = onScanned;
-    }
-
-    public void enablePaging(QueuePager messages) {
-        pager = messages;
     }
 
     public long sizeBytes() {
@@ -79,14 +66,14 @@ public final class LastValueIndex {
 
     /** Indexes the message that was just appended to a level, and removes its predecessor. */
     public void onAppended(Message message, int level, long location) {
-        index(message, level, ready.nextSequence(level) - 1, location, true);
+        index(message, level, queue.ready.nextSequence(level) - 1, location, true);
     }
 
     /** Schedules the scan of the recovered messages. The journal must have started. */
     public void scanRecovered() {
-        for (int level = 0; level < ready.levels(); level++) {
-            if (ready.nextSequence(level) > 0) {
-                scan(level, 0, ready.nextSequence(level));
+        for (int level = 0; level < queue.ready.levels(); level++) {
+            if (queue.ready.nextSequence(level) > 0) {
+                scan(level, 0, queue.ready.nextSequence(level));
             }
         }
     }
@@ -102,14 +89,14 @@ public final class LastValueIndex {
 
     /** Continues the scan, unless reads are backing off after a failure. */
     public void resume() {
-        if (!scanning && !unscanned.isEmpty() && (pager == null || pager.mayScan())) {
+        if (!scanning && !unscanned.isEmpty() && pager.mayScan()) {
             scanning = true;
             queue.loop().execute(() -> new ScanBatch().start());
         }
     }
 
     public void onLengthChanged() {
-        if (!sweepScheduled && values.size() > 2L * ready.size()) {
+        if (!sweepScheduled && values.size() > 2L * queue.ready.size()) {
             sweepScheduled = true;
             queue.loop().execute(this::sweep);
         }
@@ -120,15 +107,15 @@ public final class LastValueIndex {
         long before = sizeBytes();
         values.values().removeIf(value -> !isReady(value));
         values = new HashMap<>(values); // a hash table never shrinks
-        queue.memory().addIndexBytes(sizeBytes() - before);
+        queue.memory.adjust(sizeBytes() - before);
     }
 
     private boolean isReady(Value value) {
-        return isPaged(value.level, value.sequence) || ready.find(value.level, value.sequence) != null;
+        return isPaged(value.level, value.sequence) || queue.ready.find(value.level, value.sequence) != null;
     }
 
     private boolean isPaged(int level, long sequence) {
-        return ready.hasPaged(level) && ready.paged(level).contains(sequence);
+        return queue.ready.hasPaged(level) && queue.ready.paged(level).contains(sequence);
     }
 
     private void index(Message message, int level, long sequence, long location, boolean newest) {
@@ -140,7 +127,7 @@ public final class LastValueIndex {
         }
         Value other = values.put(key, value);
         if (other == null) {
-            queue.memory().addIndexBytes(ENTRY_BYTES);
+            queue.memory.adjust(ENTRY_BYTES);
         } else if ((other.level != level || other.sequence != sequence) && isReady(other)) {
             if (newest || other.isOlderThan(value)) {
                 remove(other);
@@ -153,9 +140,9 @@ public final class LastValueIndex {
 
     private void remove(Value value) {
         if (isPaged(value.level, value.sequence)) {
-            pager.drop(value.level, value.sequence, RemovalReason.REPLACED);
+            pager.remover().drop(value.level, value.sequence, RemovalReason.REPLACED);
         } else {
-            dequeue.discard(ready.find(value.level, value.sequence), RemovalReason.REPLACED);
+            queue.dequeue.discard(queue.ready.find(value.level, value.sequence), RemovalReason.REPLACED);
         }
     }
 
@@ -172,9 +159,9 @@ public final class LastValueIndex {
         void start() {
             long bytes = 0;
             for (; next < range.from + sequences.length && (bytes == 0 || bytes < pager.scanBytes()); next++) {
-                PagedIndex paged = ready.paged(level);
+                PagedIndex paged = queue.ready.paged(level);
                 if (!isPaged(level, next)) {
-                    if (ready.find(level, next) instanceof QueueEntry entry) {
+                    if (queue.ready.find(level, next) instanceof QueueEntry entry) {
                         index(entry.message, level, next, entry.position, false);
                     }
                 } else if (paged.location(next) == PagedIndex.IN_MEMORY) {
@@ -188,7 +175,7 @@ public final class LastValueIndex {
             if (count == 0) {
                 onComplete(0, null);
             } else {
-                queue.journal().read(positions, count, bytes, this);
+                queue.journal.read(positions, count, bytes, this);
             }
         }
 
@@ -207,7 +194,7 @@ public final class LastValueIndex {
                 // A read also fails if the message was removed, or moved by compaction.
                 if (failure != null
                         && isPaged(level, next)
-                        && PagedIndex.position(ready.paged(level).location(next)) == positions[read]) {
+                        && PagedIndex.position(queue.ready.paged(level).location(next)) == positions[read]) {
                     pager.onReadFailed(level, next, failure);
                 }
             }
@@ -217,7 +204,7 @@ public final class LastValueIndex {
             scanning = false;
             if (unscanned.isEmpty()) {
                 dispatcher.suspend(false);
-                onScanned.run();
+                queue.onReadCompleted();
             } else {
                 resume();
             }

@@ -1,21 +1,16 @@
 package io.sluicemq.broker.queue.enqueue;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.capacity.CapacityAccount;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.index.ReadyMessages;
-import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.QueuePager;
-import io.sluicemq.broker.queue.pending.DequeueHandler;
-import io.sluicemq.broker.queue.pending.PendingMessages;
+import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -35,61 +30,43 @@ public final class OverflowPolicyHandler {
 
     static final int MAX_DROPS_PER_ITERATION = 4096;
 
-    private final QueueContext queue;
+    private final QueueState queue;
     private final QueueLengthLimit limit;
-    private final ReadyMessages ready;
-    private final PendingMessages pending;
     private final ScheduledDeliveryHandler scheduled;
-    private final DequeueHandler dequeue;
     private final Dispatcher dispatcher;
-    private final CapacityAccount account;
-    private final Loop loop;
     private final SlowConsumerDetector slowConsumers;
     private boolean dropScheduled;
     /** The body bytes that each waiter needs under the length limit; null if there is no waiter. */
     private Map<Runnable, Integer> capacityWaiters;
     private boolean wakeupScheduled;
 
-    private QueuePager pager;
+    private final QueuePager pager;
 
     public OverflowPolicyHandler(
-            QueueContext queue, QueueLengthLimit limit, ReadyMessages ready, PendingMessages pending,
-            ScheduledDeliveryHandler scheduled, DequeueHandler dequeue,
-            Dispatcher dispatcher, SlowConsumerDetector slowConsumers) {
+            QueueState queue, QueuePager pager, Dispatcher dispatcher, ScheduledDeliveryHandler scheduled,
+            SlowConsumerDetector slowConsumers) {
         this.queue = queue;
-        this.loop = queue.loop();
-        this.limit = limit;
-        this.ready = ready;
-        this.pending = pending;
-        this.scheduled = scheduled;
-        this.dequeue = dequeue;
+        this.limit = new QueueLengthLimit(queue);
+        this.pager = pager;
         this.dispatcher = dispatcher;
-        this.account = queue.account();
+        this.scheduled = scheduled;
         this.slowConsumers = slowConsumers;
-    }
-
-    public void configure(QueueOptions options) {
-        limit.configure(options);
-    }
-
-    public void enablePaging(QueuePager messages) {
-        pager = messages;
     }
 
     /** Counts an unreserved message in the account. If the ring cannot fit it, records a drop and returns false. */
     boolean tryCount(int sizeBytes, boolean reserved) {
         int bytes = reserved ? 0 : sizeBytes;
         int messages = reserved ? 0 : 1;
-        if (!account.overflowsWith(bytes, messages)
-                || !account.overflowsWith(bytes - ready.sizeBytes(), messages - ready.size())
+        if (!queue.account().overflowsWith(bytes, messages)
+                || !queue.account().overflowsWith(bytes - queue.ready.sizeBytes(), messages - queue.ready.size())
                         && dropOldestFor(bytes, messages)) {
             if (!reserved) {
-                account.addUnreserved(bytes, messages);
+                queue.account().addUnreserved(bytes, messages);
             }
             return true;
         }
-        queue.metrics().onDroppedByPolicy();
-        account.recordDropped();
+        queue.counters().add(Counter.DROPPED_BY_POLICY, 1);
+        queue.account().recordDropped();
         slowConsumers.onDropped(1, sizeBytes);
         return false;
     }
@@ -103,8 +80,8 @@ public final class OverflowPolicyHandler {
         if (!limit.rejects()) {
             return null;
         }
-        long total = ready.size() + scheduled.size() + (long) messages;
-        long totalBytes = pending.bodyBytes() + scheduled.bodyBytes() + bodyBytes;
+        long total = queue.ready.size() + scheduled.size() + (long) messages;
+        long totalBytes = queue.pending.bodyBytes() + scheduled.bodyBytes() + bodyBytes;
         return limit.isExceededBy(total, totalBytes) ? limit.error(total) : null;
     }
 
@@ -140,7 +117,7 @@ public final class OverflowPolicyHandler {
     public void onLengthChanged() {
         if (capacityWaiters != null && !wakeupScheduled) {
             wakeupScheduled = true;
-            loop.atIterationEnd(this::wakeWaiters);
+            queue.loop().atIterationEnd(this::wakeWaiters);
         }
     }
 
@@ -169,38 +146,38 @@ public final class OverflowPolicyHandler {
         boolean enough = false;
         int budget = dropScheduled ? 0 : MAX_DROPS_PER_ITERATION;
         long dropped = 0;
-        long before = account.usedBytes();
-        while (ready.size() > 0 && account.overflowsWith(bytes, messages)) {
-            enough = dropped >= budget && dropped >= messages && before - account.usedBytes() >= bytes;
+        long before = queue.account().usedBytes();
+        while (queue.ready.size() > 0 && queue.account().overflowsWith(bytes, messages)) {
+            enough = dropped >= budget && dropped >= messages && before - queue.account().usedBytes() >= bytes;
             if (enough) {
                 scheduleDrop();
                 break;
             }
-            int level = ready.lowest();
-            QueueEntry entry = ready.first(level);
+            int level = queue.ready.lowest();
+            QueueEntry entry = queue.ready.first(level);
             if (entry == null) {
                 pager.stopLoading(level);
                 stopped = true;
-                pager.dropFirst(level, RemovalReason.RING);
+                pager.remover().dropFirst(level, RemovalReason.RING);
             } else {
-                dequeue.discard(entry, RemovalReason.RING);
+                queue.dequeue.discard(entry, RemovalReason.RING);
             }
-            account.recordDropped();
+            queue.account().recordDropped();
             dropped++;
         }
         if (dropped > 0) {
-            slowConsumers.onDropped(dropped, Math.max(0, before - account.usedBytes()));
+            slowConsumers.onDropped(dropped, Math.max(0, before - queue.account().usedBytes()));
         }
         if (stopped) {
             dispatcher.onReadCancelled();
         }
-        return enough || !account.overflowsWith(bytes, messages);
+        return enough || !queue.account().overflowsWith(bytes, messages);
     }
 
     private void scheduleDrop() {
         if (!dropScheduled) {
             dropScheduled = true;
-            loop.execute(() -> {
+            queue.loop().execute(() -> {
                 dropScheduled = false;
                 enforceLimits();
             });
@@ -217,25 +194,26 @@ public final class OverflowPolicyHandler {
             return;
         }
         for (int remaining = MAX_DROPS_PER_ITERATION;
-                ready.size() > 0 && limit.isExceededBy(ready.size(), pending.bodyBytes()); remaining--) {
-            if (queue.options().deadLetters(DeadLetterEvent.Reason.MAX_LENGTH) && dequeue.mustDeferEviction()) {
+                queue.ready.size() > 0 && limit.isExceededBy(queue.ready.size(), queue.pending.bodyBytes());
+                        remaining--) {
+            if (queue.options().deadLetters(DeadLetterEvent.Reason.MAX_LENGTH) && queue.dequeue.mustDeferEviction()) {
                 return;
             }
             if (remaining == 0) {
                 scheduleDrop();
                 return;
             }
-            int level = ready.lowest();
-            QueueEntry entry = ready.first(level);
+            int level = queue.ready.lowest();
+            QueueEntry entry = queue.ready.first(level);
             if (entry != null) {
-                dequeue.evict(entry, DeadLetterEvent.Reason.MAX_LENGTH);
+                queue.dequeue.evict(entry, DeadLetterEvent.Reason.MAX_LENGTH);
             } else if (pager.isLoading(level) || queue.options().deadLetters(DeadLetterEvent.Reason.MAX_LENGTH)) {
                 // It is dropped once it has been paged in.
                 pager.load(level);
                 return;
             } else {
-                pager.dropFirst(level, RemovalReason.LENGTH_LIMIT);
-                queue.metrics().onDropped(DeadLetterEvent.Reason.MAX_LENGTH);
+                pager.remover().dropFirst(level, RemovalReason.LENGTH_LIMIT);
+                queue.counters().addDropped(DeadLetterEvent.Reason.MAX_LENGTH);
             }
         }
     }

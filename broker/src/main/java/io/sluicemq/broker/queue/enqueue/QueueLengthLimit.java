@@ -3,39 +3,30 @@ package io.sluicemq.broker.queue.enqueue;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.List;
 
 /** A queue's limit on ready messages and body bytes. Capacity promised to transactions counts as used. */
-public final class QueueLengthLimit {
+final class QueueLengthLimit {
 
-    private final String queue;
-    private final String virtualHost;
-    private long maxMessages;
-    private long maxBodyBytes;
-    private boolean rejects;
+    private final QueueState queue;
     private long promisedMessages;
     private long promisedBodyBytes;
 
-    public QueueLengthLimit(String queue, String virtualHost, QueueOptions options) {
+    QueueLengthLimit(QueueState queue) {
         this.queue = queue;
-        this.virtualHost = virtualHost;
-        configure(options);
-    }
-
-    void configure(QueueOptions options) {
-        this.maxMessages = options.maxMessages();
-        this.maxBodyBytes = options.maxBodyBytes();
-        this.rejects = options.rejectsOverflow();
     }
 
     /** Returns whether overflow rejects new messages instead of dropping old ones. */
     boolean rejects() {
-        return rejects;
+        return queue.options().rejectsOverflow();
     }
 
     boolean isExceededBy(long messages, long bodyBytes) {
-        return maxMessages != QueueOptions.NONE && messages + (rejects ? promisedMessages : 0) > maxMessages
-                || maxBodyBytes != QueueOptions.NONE && bodyBytes + (rejects ? promisedBodyBytes : 0) > maxBodyBytes;
+        long maxMessages = queue.options().maxMessages();
+        long maxBodyBytes = queue.options().maxBodyBytes();
+        return maxMessages != QueueOptions.NONE && messages + (rejects() ? promisedMessages : 0) > maxMessages
+                || maxBodyBytes != QueueOptions.NONE && bodyBytes + (rejects() ? promisedBodyBytes : 0) > maxBodyBytes;
     }
 
     void promise(List<CommittedMessage> messages) {
@@ -53,10 +44,11 @@ public final class QueueLengthLimit {
 
     /** Names the limit that a queue with this many messages exceeds. */
     BrokerError error(long messages) {
+        long maxMessages = queue.options().maxMessages();
         boolean byCount = maxMessages != QueueOptions.NONE && messages + promisedMessages > maxMessages;
         return new BrokerError.LimitReached(
-                byCount ? "messages in queue" : "bytes in queue", queue, virtualHost,
-                byCount ? maxMessages : maxBodyBytes);
+                byCount ? "messages in queue" : "bytes in queue", queue.name(), queue.account().virtualHost(),
+                byCount ? maxMessages : queue.options().maxBodyBytes());
     }
 
     static long bodyBytes(List<CommittedMessage> messages) {

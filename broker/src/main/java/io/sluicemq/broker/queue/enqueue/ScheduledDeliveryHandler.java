@@ -3,14 +3,12 @@ package io.sluicemq.broker.queue.enqueue;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.consumer.QueueConsumers;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
 import io.sluicemq.broker.queue.paging.PageOutBudget;
-import io.sluicemq.broker.queue.pending.DequeueHandler;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -35,10 +33,7 @@ public final class ScheduledDeliveryHandler {
     private static final long MAX_TIMER_MILLIS = TimeUnit.MINUTES.toMillis(1);
     private static final int MAX_DUE_PER_ITERATION = 1024;
 
-    private final QueueContext queue;
-    private final Loop loop;
-    private final QueueConsumers consumers;
-    private final DequeueHandler dequeue;
+    private final QueueState queue;
     private Consumer<ScheduledMessage> onDue;
     private Runnable onBatchEnd;
     private PriorityQueue<ScheduledMessage> heap;
@@ -52,11 +47,8 @@ public final class ScheduledDeliveryHandler {
     private Loop.Timer timer;
     private long timerMillis = QueueEntry.NEVER;
 
-    public ScheduledDeliveryHandler(QueueContext queue, QueueConsumers consumers, DequeueHandler dequeue) {
+    public ScheduledDeliveryHandler(QueueState queue) {
         this.queue = queue;
-        this.loop = queue.loop();
-        this.consumers = consumers;
-        this.dequeue = dequeue;
     }
 
     /** Sets the callbacks for each due message and for the end of each batch of them. */
@@ -80,7 +72,7 @@ public final class ScheduledDeliveryHandler {
 
     private void addMemoryBytes(long delta) {
         memoryBytes += delta;
-        queue.memory().addIndexBytes(delta);
+        queue.memory.adjust(delta);
     }
 
     long bodyBytes() {
@@ -91,32 +83,32 @@ public final class ScheduledDeliveryHandler {
     void add(int level, Message message, long position, int share, long expiresAtMillis) {
         long location = position;
         int bytes = share;
-        if (position == QueueEntry.NOT_JOURNALED && queue.memory().isMemoryTight() && canPage()) {
-            long written = queue.journal().writeTransient(message);
+        if (position == QueueEntry.NOT_JOURNALED && queue.memory.isTight() && canPage()) {
+            long written = queue.journal.writeTransient(message);
             if (written >= 0) {
                 location = written + PagedIndex.TRANSIENT;
-                bytes = queue.journal().lastRecordBytes();
+                bytes = queue.journal.lastRecordBytes();
             }
         }
         boolean inMemory = location == PagedIndex.IN_MEMORY;
         if (!inMemory) {
-            queue.memory().releaseUnretained(message);
+            queue.memory.releaseUnretained(message);
         }
         add(new ScheduledMessage(
                 level, location, bytes, message.header().length, message.body().length, expiresAtMillis,
                 message.notBeforeMillis(), inMemory ? message : null, message.charge()));
         startTimer();
         if (needsPageOut()) {
-            queue.journal().requestPageOut();
+            queue.journal.requestPageOut();
         }
     }
 
     private boolean canPage() {
-        return queue.id() != 0 && consumers.allowTransientPaging();
+        return queue.canPage() && queue.consumers.allowTransientPaging();
     }
 
     public boolean needsPageOut() {
-        return residentBytes > 0 && queue.memory().isMemoryLow() && canPage();
+        return residentBytes > 0 && queue.memory.isLow() && canPage();
     }
 
     /** Pages out the resident messages within the budget; returns whether it finished. */
@@ -140,20 +132,20 @@ public final class ScheduledDeliveryHandler {
         if (message == null) {
             return; // it became due meanwhile
         }
-        long position = queue.journal().writeTransient(message);
+        long position = queue.journal.writeTransient(message);
         if (position == QueueJournal.JOURNAL_FULL) {
             pagingOut.addLast(entry);
             budget.onJournalFull();
         } else if (position >= 0) {
             int before = memoryBytes(entry);
             entry.location = position + PagedIndex.TRANSIENT;
-            entry.share = queue.journal().lastRecordBytes();
+            entry.share = queue.journal.lastRecordBytes();
             entry.message = null;
             residentBytes -= entry.sizeBytes();
             budget.spend(entry.share);
-            queue.metrics().onPagedOut(entry.sizeBytes());
+            queue.counters().addPagedOut(entry.sizeBytes());
             addMemoryBytes((long) memoryBytes(entry) - before);
-            queue.memory().releaseUnretained(message);
+            queue.memory.releaseUnretained(message);
         }
     }
 
@@ -201,10 +193,10 @@ public final class ScheduledDeliveryHandler {
             return;
         }
         stopTimer();
-        long now = loop.currentTimeMillis();
+        long now = queue.loop().currentTimeMillis();
         long wait = Math.clamp(first.dueAtMillis() - now, 0, MAX_TIMER_MILLIS);
         timerMillis = now + wait;
-        timer = loop.schedule(TimeUnit.MILLISECONDS.toNanos(wait), this::enqueueDue);
+        timer = queue.loop().schedule(TimeUnit.MILLISECONDS.toNanos(wait), this::enqueueDue);
     }
 
     private void stopTimer() {
@@ -218,7 +210,7 @@ public final class ScheduledDeliveryHandler {
     private void enqueueDue() {
         timer = null;
         timerMillis = QueueEntry.NEVER;
-        long now = loop.currentTimeMillis();
+        long now = queue.loop().currentTimeMillis();
         for (int remaining = MAX_DUE_PER_ITERATION; remaining > 0 && heap != null && !heap.isEmpty(); remaining--) {
             if (heap.peek().dueAtMillis() > now) {
                 break;
@@ -244,15 +236,15 @@ public final class ScheduledDeliveryHandler {
         PagedIndex paged = new PagedIndex();
         for (ScheduledMessage entry : all) {
             onRemoved(entry);
-            dequeue.releaseAccounts(entry.sizeBytes(), entry.charge);
+            queue.dequeue.releaseAccounts(entry.sizeBytes(), entry.charge);
             if (entry.message == null) {
                 paged.append(entry.location, entry.share, entry.headerBytes, entry.bodyBytes, QueueEntry.NEVER, null);
             } else {
-                queue.memory().releaseUnretained(entry.message);
+                queue.memory.releaseUnretained(entry.message);
             }
         }
         if (!paged.isEmpty()) {
-            queue.journal().discard(paged, queueDeleted);
+            queue.journal.discard(paged, queueDeleted);
         }
         return all.size();
     }

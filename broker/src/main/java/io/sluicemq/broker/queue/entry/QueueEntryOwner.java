@@ -5,6 +5,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.function.Consumer;
 
@@ -19,6 +20,9 @@ public interface QueueEntryOwner {
     QueueOptions options();
 
     Loop loop();
+
+    /** Returns the account in which publishers reserve capacity before they enqueue. */
+    CapacityAccount account();
 
     /** Called on the queue's loop when a get or an ended consumer no longer references an unacknowledged message. */
     void onMessageReleased();

@@ -4,12 +4,10 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.index.ExpiryIndex;
 import io.sluicemq.broker.queue.options.QueueOptions;
-import io.sluicemq.broker.queue.pending.DequeueHandler;
-import io.sluicemq.broker.queue.pending.PendingMessages;
+import io.sluicemq.broker.queue.paging.PagedMessageRemover;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -19,27 +17,20 @@ import java.util.concurrent.TimeUnit;
 @LoopOwned
 public final class ExpiryScheduler {
 
-    private final QueueContext queue;
+    private final QueueState queue;
     /** The declared TTL, with which messages expire in order; none once a policy has overridden it. */
     private long orderedTtl;
     private long queueTtl;
-    private final Loop loop;
-    private final ExpiryIndex index;
-    private final PendingMessages pending;
-    private final DequeueHandler dequeue;
-    private PagedMessageExpiry pager;
+    private final PagedMessageRemover paged;
     private Loop.Timer timer;
     private long timerMillis = QueueEntry.NEVER;
     private boolean suspended;
 
-    public ExpiryScheduler(QueueContext queue, ExpiryIndex index, PendingMessages pending, DequeueHandler dequeue) {
+    public ExpiryScheduler(QueueState queue, PagedMessageRemover paged) {
         this.queue = queue;
+        this.paged = paged;
         this.queueTtl = queue.options().messageTtlMillis();
         this.orderedTtl = queueTtl;
-        this.loop = queue.loop();
-        this.index = index;
-        this.pending = pending;
-        this.dequeue = dequeue;
     }
 
     /** Sets the TTL of later messages. */
@@ -48,10 +39,6 @@ public final class ExpiryScheduler {
         if (queueTtl != orderedTtl) {
             orderedTtl = QueueOptions.NONE;
         }
-    }
-
-    public void enablePaging(PagedMessageExpiry messages) {
-        pager = messages;
     }
 
     /** Returns the expiry of a message arriving now, in epoch milliseconds, or {@link QueueEntry#NEVER}. */
@@ -65,7 +52,7 @@ public final class ExpiryScheduler {
         if (ttlMillis != Message.NO_TTL && (ttl == QueueOptions.NONE || ttlMillis < ttl)) {
             ttl = ttlMillis;
         }
-        return ttl == QueueOptions.NONE ? QueueEntry.NEVER : loop.currentTimeMillis() + ttl;
+        return ttl == QueueOptions.NONE ? QueueEntry.NEVER : queue.loop().currentTimeMillis() + ttl;
     }
 
     /** Returns whether a message may expire earlier than those ahead of it. */
@@ -79,11 +66,11 @@ public final class ExpiryScheduler {
     /** Tracks a ready entry with an expiry time; expires it immediately if that has passed. */
     public void track(QueueEntry entry) {
         if (isOutOfOrder(entry.message)) {
-            index.add(entry);
+            queue.expiryIndex.add(entry);
         }
-        long now = loop.currentTimeMillis();
+        long now = queue.loop().currentTimeMillis();
         if (entry.expiresAtMillis <= now && !mustSuspend()) {
-            dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
+            queue.dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
         } else if (entry.expiresAtMillis < timerMillis) {
             startTimer(entry.expiresAtMillis, now);
         }
@@ -91,38 +78,30 @@ public final class ExpiryScheduler {
 
     public void onPagedIn(QueueEntry entry) {
         if (isOutOfOrder(entry.message)) {
-            index.add(entry);
+            queue.expiryIndex.add(entry);
         }
         if (entry.expiresAtMillis < timerMillis) {
             // The timer may have fired during the read.
-            startTimer(entry.expiresAtMillis, loop.currentTimeMillis());
+            startTimer(entry.expiresAtMillis, queue.loop().currentTimeMillis());
         }
-    }
-
-    public void onRemoved(QueueEntry entry) {
-        index.onRemoved(entry);
-    }
-
-    public void onPurged() {
-        index.onPurged();
     }
 
     /** Sets the timer for the earliest expiry among the paged messages. */
     public void trackPaged() {
         if (suspended && !mustSuspend()) {
             suspended = false;
-            startTimer(loop.currentTimeMillis(), loop.currentTimeMillis());
-        } else if (!suspended && pager != null && pending.hasExpiring()) {
-            long next = pager.nextExpiry();
+            startTimer(queue.loop().currentTimeMillis(), queue.loop().currentTimeMillis());
+        } else if (!suspended && queue.canPage() && queue.pending.hasExpiring()) {
+            long next = paged.nextExpiry();
             if (next < timerMillis) {
-                startTimer(next, loop.currentTimeMillis());
+                startTimer(next, queue.loop().currentTimeMillis());
             }
         }
     }
 
     /** Expired messages stay ready while the backlog is full, because the paged index needs far less memory. */
     private boolean mustSuspend() {
-        boolean full = dequeue.mustDeferEviction();
+        boolean full = queue.dequeue.mustDeferEviction();
         suspended |= full;
         return full;
     }
@@ -136,7 +115,8 @@ public final class ExpiryScheduler {
     private void startTimer(long atMillis, long nowMillis) {
         stop();
         timerMillis = atMillis;
-        timer = loop.schedule(TimeUnit.MILLISECONDS.toNanos(Math.max(0, atMillis - nowMillis)), this::expireDue);
+        timer = queue.loop().schedule(TimeUnit.MILLISECONDS.toNanos(Math.max(0, atMillis - nowMillis)),
+                this::expireDue);
     }
 
     private void expireDue() {
@@ -145,20 +125,20 @@ public final class ExpiryScheduler {
         if (queue.isRemoved()) {
             return;
         }
-        long now = loop.currentTimeMillis();
-        QueueEntry entry = index.first();
+        long now = queue.loop().currentTimeMillis();
+        QueueEntry entry = queue.expiryIndex.first();
         while (entry != null && entry.expiresAtMillis <= now) {
             if (mustSuspend()) {
                 return;
             }
-            dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
-            entry = index.first();
+            queue.dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
+            entry = queue.expiryIndex.first();
         }
         if (entry != null) {
             startTimer(entry.expiresAtMillis, now);
         }
-        if (pager != null && pending.hasExpiring()) {
-            pager.expireDue(now, queue.options().deadLetters(DeadLetterEvent.Reason.EXPIRED));
+        if (queue.canPage() && queue.pending.hasExpiring()) {
+            paged.expireDue(now, queue.options().deadLetters(DeadLetterEvent.Reason.EXPIRED));
             trackPaged();
         }
     }

@@ -2,9 +2,8 @@ package io.sluicemq.broker.queue.expiry;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.consumer.QueueConsumers;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.settings.DeferralQueue;
 import java.util.concurrent.TimeUnit;
 
@@ -12,24 +11,20 @@ import java.util.concurrent.TimeUnit;
 @LoopOwned
 public final class QueueExpiryTimer {
 
-    private final QueueContext queue;
-    private final QueueConsumers consumers;
-    private final Loop loop;
+    private final QueueState queue;
     private Loop.Timer timer;
     private boolean wasEmpty;
 
-    public QueueExpiryTimer(QueueContext queue, QueueConsumers consumers) {
+    public QueueExpiryTimer(QueueState queue) {
         this.queue = queue;
-        this.consumers = consumers;
-        this.loop = queue.loop();
     }
 
     public void restart() {
         wasEmpty = false;
         stop();
         long millis = queue.options().expiresMillis();
-        if (millis != QueueOptions.NONE && consumers.isEmpty() && !queue.isRemoved()) {
-            timer = loop.schedule(TimeUnit.MILLISECONDS.toNanos(millis), this::onExpired);
+        if (millis != QueueOptions.NONE && queue.consumers.isEmpty() && !queue.isRemoved()) {
+            timer = queue.loop().schedule(TimeUnit.MILLISECONDS.toNanos(millis), this::onExpired);
         }
     }
 

@@ -2,15 +2,9 @@ package io.sluicemq.broker.queue.paging;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
-import io.sluicemq.broker.queue.consumer.MessageGroups;
-import io.sluicemq.broker.queue.consumer.UndeliverableHereIndex;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
 import io.sluicemq.broker.queue.index.PagedIndex;
-import io.sluicemq.broker.queue.index.ReadyMessages;
-import io.sluicemq.broker.queue.pending.PendingMessages;
+import io.sluicemq.broker.queue.pending.QueueState;
 
 /**
  * Converts between queue entries and paged index entries. Paging an entry out and in preserves its delivery count,
@@ -19,33 +13,19 @@ import io.sluicemq.broker.queue.pending.PendingMessages;
 @LoopOwned
 public final class PagedEntryMapper {
 
-    private final QueueContext queue;
-    private final ReadyMessages ready;
-    private final PendingMessages pending;
-    private final JournaledMessages journaled;
-    private final UndeliverableHereIndex undeliverable;
-    private final MessageGroups groups;
-    private final ExpiryScheduler expiry;
+    private final QueueState queue;
 
-    public PagedEntryMapper(
-            QueueContext queue, ReadyMessages ready, PendingMessages pending, JournaledMessages journaled,
-            UndeliverableHereIndex undeliverable, MessageGroups groups, ExpiryScheduler expiry) {
+    PagedEntryMapper(QueueState queue) {
         this.queue = queue;
-        this.ready = ready;
-        this.pending = pending;
-        this.journaled = journaled;
-        this.undeliverable = undeliverable;
-        this.groups = groups;
-        this.expiry = expiry;
     }
 
     /** Makes a paged-in message resident. */
     void onPagedIn(Message message, long sequence, long location, int share, long expiresAtMillis) {
         QueueEntry entry = toEntry(message, sequence, location, share, expiresAtMillis);
-        ready.append(entry);
-        groups.onAdded(entry);
+        queue.ready.append(entry);
+        queue.groups.onAdded(entry);
         if (expiresAtMillis != QueueEntry.NEVER) {
-            expiry.onPagedIn(entry);
+            queue.onExpiringPagedIn(entry);
         }
     }
 
@@ -57,8 +37,8 @@ public final class PagedEntryMapper {
             entry.share = share;
         }
         entry.waited = true;
-        journaled.onPagedIn(entry, location);
-        undeliverable.onPagedIn(entry, location);
+        queue.journaled.onPagedIn(entry, location);
+        queue.undeliverable.onPagedIn(entry, location);
         return entry;
     }
 
@@ -66,33 +46,33 @@ public final class PagedEntryMapper {
     public QueueEntry probe(Message message, long sequence, long location, long expiresAtMillis) {
         QueueEntry entry = new QueueEntry(queue, message, sequence, expiresAtMillis);
         entry.waited = true;
-        journaled.copyDeliveryState(entry, location);
-        entry.refusedBy = undeliverable.of(location);
+        queue.journaled.copyDeliveryState(entry, location);
+        entry.refusedBy = queue.undeliverable.of(location);
         return entry;
     }
 
     void onPagedOut(QueueEntry entry, long location) {
-        groups.onRemoved(entry);
+        queue.groups.onRemoved(entry);
         saveState(entry, location);
     }
 
     /** Saves the state of an entry that was added to the paged index. */
     void saveState(QueueEntry entry, long location) {
-        journaled.onPagedOut(entry, location);
-        undeliverable.onPagedOut(entry, location);
+        queue.journaled.onPagedOut(entry, location);
+        queue.undeliverable.onPagedOut(entry, location);
         entry.markRemoved();
-        expiry.onRemoved(entry);
+        queue.expiryIndex.onRemoved(entry);
     }
 
     void onPinnedPagedOut(long pinnedKey, long location) {
-        journaled.onPinnedPagedOut(pinnedKey, location);
-        undeliverable.onMoved(pinnedKey, PagedIndex.position(location));
+        queue.journaled.onPinnedPagedOut(pinnedKey, location);
+        queue.undeliverable.onMoved(pinnedKey, PagedIndex.position(location));
     }
 
     /** Discards the state of a paged message that was dropped or expired. */
     void onRemoved(long position, int bodyBytes, long expiresAtMillis) {
-        journaled.onRemoved(position);
-        undeliverable.onPagedRemoved(position);
-        pending.onRemoved(bodyBytes, expiresAtMillis);
+        queue.journaled.onRemoved(position);
+        queue.undeliverable.onPagedRemoved(position);
+        queue.pending.onRemoved(bodyBytes, expiresAtMillis);
     }
 }

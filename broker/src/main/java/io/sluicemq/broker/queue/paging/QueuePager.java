@@ -1,33 +1,20 @@
 package io.sluicemq.broker.queue.paging;
 
-import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.message.RemovalReason;
-import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.LogRateLimiter;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.journal.DeadLetterMark;
-import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
-import io.sluicemq.broker.queue.consumer.QueueConsumers;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.expiry.PagedMessageExpiry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
-import io.sluicemq.broker.queue.index.UnackedMessages;
-import io.sluicemq.broker.queue.pending.DequeueHandler;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Pages a queue's ready messages out to the journal and back in. A new message goes straight to its level's
@@ -37,15 +24,13 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A per-queue limit covers resident and unsettled messages. One ready message always stays resident. If unsettled
  * messages fill the limit, messages are paged in singly.
- * A message that the journal cannot accept stays in memory regardless of the limit.
+ * A message that the journal cannot accept stays in memory regardless of the limit. Without a journal nothing is paged.
  *
  * <p>Invariants: in each level, resident messages precede paged ones. At most one page-in is in flight, and its entries
  * leave the index only to consumers.
  */
 @LoopOwned
-public final class QueuePager implements PagedMessageExpiry {
-
-    private static final Logger LOG = LoggerFactory.getLogger(QueuePager.class);
+public final class QueuePager {
 
     /** Resident ready messages above which new ones are paged. */
     static final int MAX_RESIDENT = 4096;
@@ -61,22 +46,14 @@ public final class QueuePager implements PagedMessageExpiry {
     /** With a per-queue limit, read-ahead waits until a quarter of it is free, so that reads are batched. */
     private static final int MIN_FREE_DIVISOR = 4;
 
-    private static final int EXPIRY_BATCH = 256;
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    private final QueueContext queue;
+    private final QueueState queue;
     private final ReadyMessages ready;
-    private final Loop loop;
-    private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(60));
     private final PagedMessageCharges charges;
-    private final UnackedMessages unacked;
     private final UnackedMessagePager unackedPager;
-    private final QueueConsumers consumers;
     private final PagedEntryMapper mapper;
-    private final DequeueHandler dequeue;
-    private final JournaledMessages journaled;
-    private final BooleanSupplier needsHead;
-    private final Runnable onReadCompleted;
+    private final PagedMessageRemover remover;
     private long indexBytes;
     private int pinned;
 
@@ -89,27 +66,21 @@ public final class QueuePager implements PagedMessageExpiry {
     private int generation;
     private boolean backingOff;
 
-    /**
-     * @param needsHead whether a get or the selector of the queue needs the first message
-     * @param onReadCompleted run after each read, and after the back-off that follows a failed one
-     */
-    public QueuePager(
-            QueueContext queue, ReadyMessages ready, UnackedMessages unacked, QueueConsumers consumers,
-            PagedEntryMapper mapper, DequeueHandler dequeue, JournaledMessages journaled, BooleanSupplier needsHead,
-            Runnable onReadCompleted) {
+    public QueuePager(QueueState queue) {
         this.queue = queue;
-        this.ready = ready;
-        this.loop = queue.loop();
-        this.unacked = unacked;
-        this.unackedPager = new UnackedMessagePager(queue, unacked, consumers);
-        this.consumers = consumers;
-        this.mapper = mapper;
-        this.dequeue = dequeue;
-        this.journaled = journaled;
-        this.needsHead = needsHead;
-        this.onReadCompleted = onReadCompleted;
-        this.charges = new PagedMessageCharges(loop);
-        dequeue.deadLetterBacklog().enablePaging(onReadCompleted, this::logReadFailure);
+        this.ready = queue.ready;
+        this.unackedPager = new UnackedMessagePager(queue);
+        this.mapper = new PagedEntryMapper(queue);
+        this.charges = new PagedMessageCharges(queue.loop());
+        this.remover = new PagedMessageRemover(queue, this, charges);
+    }
+
+    public PagedEntryMapper mapper() {
+        return mapper;
+    }
+
+    public PagedMessageRemover remover() {
+        return remover;
     }
 
     public int resident() {
@@ -136,46 +107,48 @@ public final class QueuePager implements PagedMessageExpiry {
 
     /** Returns the unused part of the per-queue limit; negative if exceeded. */
     private long freeBytes() {
-        return maxBytes == NONE ? Long.MAX_VALUE : maxBytes - residentBytes() - unacked.sizeBytes();
+        return maxBytes == NONE ? Long.MAX_VALUE : maxBytes - residentBytes() - queue.unacked.sizeBytes();
     }
 
     private long freeMessages() {
-        return maxMessages == NONE ? Long.MAX_VALUE : maxMessages - resident() - unacked.size();
+        return maxMessages == NONE ? Long.MAX_VALUE : maxMessages - resident() - queue.unacked.size();
     }
 
     private boolean exceeds(int messages, long bytes) {
         return freeMessages() < messages
                 || freeBytes() < bytes
-                || queue.memory().isMemoryLow() && residentBytes() + bytes > queue.memory().lowMemoryResidentBytes();
+                || queue.memory.isLow() && residentBytes() + bytes > queue.memory.maxResidentBytesWhenLow();
     }
 
     /** Returns how many messages of the highest level stay resident so that consumers can proceed. */
     private int minResident() {
-        boolean low = queue.memory().isMemoryLow();
-        if (low && ready.residentBytes() > queue.memory().maxResidentBytes()) {
+        boolean low = queue.memory.isLow();
+        if (low && ready.residentBytes() > queue.memory.maxResidentBytes()) {
             return canDeliverHead() ? 1 : 0;
         }
-        return consumers.hasUnfiltered() || needsHead.getAsBoolean() || isLimited() && !low ? 1 : 0;
+        return queue.consumers.hasUnfiltered() || queue.needsHead() || isLimited() && !low ? 1 : 0;
     }
 
     private boolean canDeliverHead() {
-        return needsHead.getAsBoolean() || consumers.canTakeHead();
+        return queue.needsHead() || queue.consumers.canTakeHead();
     }
 
     public boolean needsPageOut() {
-        return exceeds(0, 0) && (pinned > 0 || ready.resident() > minResident());
+        return queue.canPage() && exceeds(0, 0) && (pinned > 0 || ready.resident() > minResident());
     }
 
     /** Requests an asynchronous page-out if too much is resident. */
     public void trim() {
         if (needsPageOut()) {
-            queue.journal().requestPageOut();
+            queue.journal.requestPageOut();
         }
     }
 
     /** Requests an asynchronous page-out if too many unacknowledged messages are in memory. */
     public void trimUnacked() {
-        unackedPager.trim();
+        if (queue.canPage()) {
+            unackedPager.trim();
+        }
     }
 
     // ---- page-out
@@ -184,7 +157,7 @@ public final class QueuePager implements PagedMessageExpiry {
     public boolean tryAppend(int level, long position, int share, Message message, long expiresAtMillis) {
         boolean hasPaged = ready.hasPaged(level);
         boolean durable = position != QueueEntry.NOT_JOURNALED;
-        if (!hasPaged && ready.resident() == 0) {
+        if (!queue.canPage() || !hasPaged && ready.resident() == 0) {
             return false;
         }
         boolean full = isMemoryFull(message, durable);
@@ -193,11 +166,11 @@ public final class QueuePager implements PagedMessageExpiry {
         }
         long location = position;
         int bytes = share;
-        if (!durable && full && consumers.allowTransientPaging()) {
-            long written = queue.journal().writeTransient(message);
+        if (!durable && full && queue.consumers.allowTransientPaging()) {
+            long written = queue.journal.writeTransient(message);
             if (written >= 0) {
                 location = written + PagedIndex.TRANSIENT;
-                bytes = queue.journal().lastRecordBytes();
+                bytes = queue.journal.lastRecordBytes();
             }
         }
         boolean inMemory = location == PagedIndex.IN_MEMORY;
@@ -210,11 +183,11 @@ public final class QueuePager implements PagedMessageExpiry {
                 inMemory ? message : null);
         ready.addPagedCount(1);
         if (inMemory) {
-            queue.memory().retain(message);
+            queue.memory.retain(message);
         } else {
             charges.put(PagedIndex.position(location), message.charge());
-            queue.memory().releaseUnretained(message);
-            queue.metrics().onPagedOut(message.sizeBytes());
+            queue.memory.releaseUnretained(message);
+            queue.counters().addPagedOut(message.sizeBytes());
         }
         updateMemoryUsage();
         if (inMemory) {
@@ -225,8 +198,8 @@ public final class QueuePager implements PagedMessageExpiry {
 
     private boolean isMemoryFull(Message message, boolean durable) {
         return exceeds(1, message.sizeBytes())
-                || (durable || queue.memory().isMemoryTight())
-                        && (resident() > MAX_RESIDENT || residentBytes() > queue.memory().maxResidentBytes());
+                || (durable || queue.memory.isTight())
+                        && (resident() > MAX_RESIDENT || residentBytes() > queue.memory.maxResidentBytes());
     }
 
     /** Appends a scheduled message that is in the journal and now due. */
@@ -253,7 +226,7 @@ public final class QueuePager implements PagedMessageExpiry {
 
     /** Pages out excess messages, newest of the lowest level first; returns whether it finished. */
     public boolean pageOut(PageOutBudget budget) {
-        if (consumers.allowTransientPaging()) {
+        if (queue.consumers.allowTransientPaging()) {
             for (int level = 0; level < ready.levels() && pinned > 0 && exceeds(0, 0); level++) {
                 if (ready.hasPaged(level)) {
                     ready.paged(level).pageOutPinned(new PinnedMessageWriter(level, budget));
@@ -282,8 +255,8 @@ public final class QueuePager implements PagedMessageExpiry {
             int share = entry.share;
             if (!entry.hasRecord()) {
                 long position =
-                        consumers.allowTransientPaging()
-                                ? queue.journal().writeTransient(entry.message)
+                        queue.consumers.allowTransientPaging()
+                                ? queue.journal.writeTransient(entry.message)
                                 : QueueJournal.TOO_LARGE;
                 if (position == QueueJournal.JOURNAL_FULL) {
                     budget.onJournalFull();
@@ -292,11 +265,11 @@ public final class QueuePager implements PagedMessageExpiry {
                     return;
                 }
                 location = position + PagedIndex.TRANSIENT;
-                share = queue.journal().lastRecordBytes();
+                share = queue.journal.lastRecordBytes();
             }
             budget.spend(entry.hasRecord() ? 0 : share);
             moveToIndex(level, entry, location, share);
-            queue.memory().release(entry.message);
+            queue.memory.release(entry.message);
         }
     }
 
@@ -311,7 +284,7 @@ public final class QueuePager implements PagedMessageExpiry {
         ready.addPagedCount(1);
         mapper.onPagedOut(entry, inMemory ? PagedIndex.pinnedKey(level, entry.sequence) : location);
         if (!inMemory) {
-            queue.metrics().onPagedOut(message.sizeBytes());
+            queue.counters().addPagedOut(message.sizeBytes());
             charges.put(PagedIndex.position(location), message.charge());
         }
     }
@@ -331,15 +304,15 @@ public final class QueuePager implements PagedMessageExpiry {
             if (budget.isExhausted() || !exceeds(0, 0)) {
                 return STOP;
             }
-            long position = queue.journal().writeTransient(message);
+            long position = queue.journal.writeTransient(message);
             if (position >= 0) {
-                budget.spend(queue.journal().lastRecordBytes());
-                queue.metrics().onPagedOut(message.sizeBytes());
+                budget.spend(queue.journal.lastRecordBytes());
+                queue.counters().addPagedOut(message.sizeBytes());
                 pinned--;
                 pinnedBytes -= message.sizeBytes();
                 charges.put(position, message.charge());
                 mapper.onPinnedPagedOut(PagedIndex.pinnedKey(level, sequence), position + PagedIndex.TRANSIENT);
-                queue.memory().release(message);
+                queue.memory.release(message);
             } else if (position == QueueJournal.JOURNAL_FULL) {
                 budget.onJournalFull();
             }
@@ -348,11 +321,11 @@ public final class QueuePager implements PagedMessageExpiry {
 
         @Override
         public int share() {
-            return queue.journal().lastRecordBytes();
+            return queue.journal.lastRecordBytes();
         }
     }
 
-    private void updateMemoryUsage() {
+    void updateMemoryUsage() {
         long bytes = charges.bytes();
         pinned = 0;
         pinnedBytes = 0;
@@ -367,7 +340,7 @@ public final class QueuePager implements PagedMessageExpiry {
         if (bytes != indexBytes) {
             long delta = bytes - indexBytes;
             indexBytes = bytes;
-            queue.memory().addIndexBytes(delta);
+            queue.memory.adjust(delta);
         }
     }
 
@@ -396,21 +369,21 @@ public final class QueuePager implements PagedMessageExpiry {
             return !deliverable && canDeliverHead(); // it must not wait in memory for a consumer
         }
         int resident = ready.resident(level);
-        if (queue.memory().isMemoryLow() || freeBytes() <= 0 || freeMessages() <= 0) {
+        if (queue.memory.isLow() || freeBytes() <= 0 || freeMessages() <= 0) {
             return !deliverable;
         }
         return !deliverable
                 // Otherwise messages read ahead would be paged out again at once.
-                || !queue.memory().isMemoryTight()
+                || !queue.memory.isTight()
                         && resident < READ_AHEAD_THRESHOLD
-                        && ready.residentBytes() <= queue.memory().maxResidentBytes()
+                        && ready.residentBytes() <= queue.memory.maxResidentBytes()
                         && (maxBytes == NONE
                                 || freeBytes() >= Math.max(maxBytes / MIN_FREE_DIVISOR, firstBytes(level)))
                         && (maxMessages == NONE || freeMessages() >= maxMessages / MIN_FREE_DIVISOR);
     }
 
     private boolean isOversized(int level) {
-        return firstBytes(level) > queue.memory().maxResidentBytes();
+        return firstBytes(level) > queue.memory.maxResidentBytes();
     }
 
     /** Returns whether the head of the queue is paged out, and so large that it is read only for a waiting consumer. */
@@ -429,10 +402,10 @@ public final class QueuePager implements PagedMessageExpiry {
         if (loading >= 0 || backingOff) {
             return;
         }
-        boolean low = queue.memory().isMemoryLow();
+        boolean low = queue.memory.isLow();
         long max = low
-                ? Math.min(MIN_BATCH_BYTES, queue.memory().lowMemoryResidentBytes())
-                : Math.max(MIN_BATCH_BYTES, Math.min(BATCH_BYTES, queue.memory().maxResidentBytes() / 2));
+                ? Math.min(MIN_BATCH_BYTES, queue.memory.maxResidentBytesWhenLow())
+                : Math.max(MIN_BATCH_BYTES, Math.min(BATCH_BYTES, queue.memory.maxResidentBytes() / 2));
         int count = Math.clamp(freeMessages(), 1, BATCH);
         long[] sequences = new long[count];
         long[] locations = new long[count];
@@ -448,10 +421,10 @@ public final class QueuePager implements PagedMessageExpiry {
         loading = level;
         PageInCallback load = new PageInCallback(level, sequences, locations, count, generation, positions);
         if (toRead == 0) {
-            loop.execute(() -> load.onComplete(0, null));
+            queue.loop().execute(() -> load.onComplete(0, null));
         } else {
             long bytes = ready.paged(level).bytesToRead(sequences[0], sequences[count - 1]);
-            queue.journal().read(positions, toRead, bytes, load);
+            queue.journal.read(positions, toRead, bytes, load);
         }
     }
 
@@ -541,8 +514,8 @@ public final class QueuePager implements PagedMessageExpiry {
                     }
                     message = decoded;
                     message.charge(charges.take(PagedIndex.position(location)));
-                    queue.memory().retain(message);
-                    dequeue.correctSize(message,
+                    queue.memory.retain(message);
+                    queue.dequeue.correctSize(message,
                             sizeBytes(index.firstHeaderBytes(), index.firstBodyBytes()));
                 }
                 long known = location == PagedIndex.IN_MEMORY ? PagedIndex.pinnedKey(level, first) : location;
@@ -556,7 +529,7 @@ public final class QueuePager implements PagedMessageExpiry {
             if (failure != null) {
                 onFailed(read, failure);
             }
-            onReadCompleted.run();
+            queue.onReadCompleted();
             if (!queue.isRemoved()) {
                 trim();
             }
@@ -595,11 +568,11 @@ public final class QueuePager implements PagedMessageExpiry {
             }
             read.charge(charges.take(PagedIndex.position(location)));
             if (read.hasContent()) {
-                queue.memory().retain(read);
+                queue.memory.retain(read);
             } else {
-                queue.memory().addIndexBytes(Message.OVERHEAD_BYTES);
+                queue.memory.adjust(Message.OVERHEAD_BYTES);
             }
-            dequeue.correctSize(read, sizeBytes(headerBytes, bodyBytes));
+            queue.dequeue.correctSize(read, sizeBytes(headerBytes, bodyBytes));
             entry = mapper.toEntry(read, sequence, location, share, expiresAtMillis);
         }
     }
@@ -630,9 +603,10 @@ public final class QueuePager implements PagedMessageExpiry {
         int share = entry.share;
         if (location == QueueEntry.NOT_JOURNALED) {
             long written =
-                    consumers.allowTransientPaging() ? queue.journal().writeTransient(message) : QueueJournal.TOO_LARGE;
+                    queue.consumers.allowTransientPaging()
+                    ? queue.journal.writeTransient(message) : QueueJournal.TOO_LARGE;
             location = written < 0 ? PagedIndex.IN_MEMORY : written + PagedIndex.TRANSIENT;
-            share = written < 0 ? 0 : queue.journal().lastRecordBytes();
+            share = written < 0 ? 0 : queue.journal.lastRecordBytes();
         }
         boolean inMemory = location == PagedIndex.IN_MEMORY;
         ready.openPaged(level).insert(
@@ -646,7 +620,7 @@ public final class QueuePager implements PagedMessageExpiry {
         }
         updateMemoryUsage();
         // Last, because freed memory may resume producers, which re-enter the queue.
-        pagedOut.forEach(dequeue::releaseMemory);
+        pagedOut.forEach(queue.dequeue::releaseMemory);
     }
 
     /** Returns whether a page-in is in flight or would start on demand. */
@@ -671,50 +645,25 @@ public final class QueuePager implements PagedMessageExpiry {
 
     /** Returns the byte limit of one read for filtering consumers. */
     public long scanBytes() {
-        return queue.memory().isMemoryLow() || freeBytes() <= 0
-                ? Math.min(MIN_BATCH_BYTES, queue.memory().lowMemoryResidentBytes())
-                : Math.clamp(queue.memory().maxResidentBytes() / 2, MIN_BATCH_BYTES, BATCH_BYTES);
+        return queue.memory.isLow() || freeBytes() <= 0
+                ? Math.min(MIN_BATCH_BYTES, queue.memory.maxResidentBytesWhenLow())
+                : Math.clamp(queue.memory.maxResidentBytes() / 2, MIN_BATCH_BYTES, BATCH_BYTES);
     }
 
     /** Handles a read failure that compaction does not explain: removes a corrupt message, otherwise backs off. */
     public void onReadFailed(int level, long sequence, IOException failure) {
-        if (!queue.journal().quarantine(failure)) {
-            logReadFailure(failure);
+        if (!queue.journal.quarantine(failure)) {
             backOff();
             return;
         }
-        drop(level, sequence, RemovalReason.CORRUPT);
-    }
-
-    /** Drops any paged message without dead-lettering it. */
-    public void drop(int level, long sequence, RemovalReason reason) {
-        List<RemovedPagedMessage> removed = new ArrayList<>(1);
-        ready.paged(level).remove(sequence,
-                (location, share, headerBytes, bodyBytes, expires, message) -> removed
-                        .add(new RemovedPagedMessage(level, location, share, headerBytes, bodyBytes, expires, message,
-                                message == null ? charges.take(PagedIndex.position(location)) : message.charge())));
-        RemovedPagedMessage entry = removed.getFirst();
-        ready.addPagedCount(-1);
-        mapper.onRemoved(key(level, sequence, entry.location), entry.bodyBytes, entry.expiresAtMillis);
-        dequeue.removePaged(
-                reason, entry.location, entry.share, sizeBytes(entry.headerBytes, entry.bodyBytes), entry.charge);
-        if (entry.message != null) {
-            queue.memory().release(entry.message);
-        }
-        updateMemoryUsage();
-    }
-
-    private void logReadFailure(IOException failure) {
-        LogEvent.MESSAGES_UNREADABLE.log(LOG, failures, loop.nanoTime(),
-                "Failed to read paged messages of {} from the journal; retrying in 5 s. Cause: {}", queue,
-                failure.toString());
+        remover.drop(level, sequence, RemovalReason.CORRUPT);
     }
 
     private void backOff() {
         backingOff = true;
-        loop.schedule(RETRY_NANOS, () -> {
+        queue.loop().schedule(RETRY_NANOS, () -> {
             backingOff = false;
-            onReadCompleted.run();
+            queue.onReadCompleted();
         });
     }
 
@@ -728,101 +677,7 @@ public final class QueuePager implements PagedMessageExpiry {
         }
     }
 
-    /** Drops the paged head of a level without dead-lettering it. It must not be being read. */
-    public void dropFirst(int level, RemovalReason reason) {
-        PagedIndex index = ready.paged(level);
-        long location = index.firstLocation();
-        long position = PagedIndex.position(location);
-        long key = key(level, index.firstSequence(), location);
-        int headerBytes = index.firstHeaderBytes();
-        int bodyBytes = index.firstBodyBytes();
-        int share = index.firstShare();
-        long expires = index.firstExpiresAt();
-        MessageCapacityCharge charge;
-        if (position == QueueEntry.NOT_JOURNALED) {
-            charge = index.firstMessage().charge();
-            queue.memory().release(index.firstMessage());
-        } else {
-            charge = charges.take(position);
-        }
-        index.removeFirst();
-        ready.addPagedCount(-1);
-        mapper.onRemoved(key, bodyBytes, expires);
-        dequeue.removePaged(reason, location, share, sizeBytes(headerBytes, bodyBytes), charge);
-        updateMemoryUsage();
-    }
-
-    /** Returns the key under which a paged message's state is stored. */
-    private static long key(int level, long sequence, long location) {
-        return location == PagedIndex.IN_MEMORY ? PagedIndex.pinnedKey(level, sequence) : PagedIndex.position(location);
-    }
-
-    @Override
-    public long nextExpiry() {
-        if (dequeue.deadLetterBacklog().size() > 0 || queue.deadLetters().hasBlockedDeadLetters()) {
-            return QueueEntry.NEVER;
-        }
-        long soonest = QueueEntry.NEVER;
-        for (int level = 0; level < ready.levels(); level++) {
-            PagedIndex index = ready.paged(level);
-            if (index != null && !index.isEmpty() && loading != level) {
-                soonest = Math.min(soonest, index.minExpiresAt());
-            }
-        }
-        return soonest;
-    }
-
-    @Override
-    public void expireDue(long nowMillis, boolean deadLetters) {
-        if (dequeue.deadLetterBacklog().size() > 0 || deadLetters && queue.deadLetters().hasBlockedDeadLetters()) {
-            return; // the timer is set again afterwards
-        }
-        List<RemovedPagedMessage> due = new ArrayList<>();
-        for (int level = 0; level < ready.levels() && due.size() < EXPIRY_BATCH; level++) {
-            PagedIndex index = ready.paged(level);
-            if (index == null || loading == level) {
-                continue;
-            }
-            int priority = level;
-            int max = EXPIRY_BATCH - due.size();
-            index.removeExpired(nowMillis, 0, max,
-                    (sequence, location, share, headerBytes, bodyBytes, expires, message) -> {
-                        due.add(new RemovedPagedMessage(
-                                priority, location, share, headerBytes, bodyBytes, expires, message,
-                                message == null ? charges.take(PagedIndex.position(location)) : message.charge()));
-                        ready.addPagedCount(-1);
-                        mapper.onRemoved(key(priority, sequence, location), bodyBytes, expires);
-                    });
-        }
-        updateMemoryUsage();
-        dequeue.countRemoved(RemovalReason.EXPIRED, due.size());
-        due.forEach(each -> expire(each, deadLetters));
-    }
-
-    /** @param message null unless pinned */
-    private record RemovedPagedMessage(
-            int level, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis, Message message,
-            MessageCapacityCharge charge) {}
-
-    private void expire(RemovedPagedMessage expired, boolean deadLetters) {
-        int bytes = sizeBytes(expired.headerBytes, expired.bodyBytes);
-        if (expired.message != null) {
-            queue.memory().release(expired.message);
-            dequeue.deadLetter(expired.message, DeadLetterEvent.Reason.EXPIRED, QueueEntry.NOT_JOURNALED, 0,
-                    expired.expiresAtMillis, null);
-        } else if (deadLetters) {
-            journaled.addDeadLetter(
-                    DeadLetterMark.EXPIRED, expired.level, expired.location, expired.share, expired.headerBytes,
-                    expired.bodyBytes, expired.expiresAtMillis);
-            dequeue.deadLetterBacklog().addExpired(expired.location, expired.share, bytes, expired.charge);
-        } else {
-            dequeue.releaseAccounts(bytes, expired.charge);
-            queue.metrics().onDropped(DeadLetterEvent.Reason.EXPIRED);
-            dequeue.removeFromJournal(expired.location, expired.share, false, null);
-        }
-    }
-
-    private static int sizeBytes(int headerBytes, int bodyBytes) {
+    static int sizeBytes(int headerBytes, int bodyBytes) {
         return headerBytes + bodyBytes + Message.OVERHEAD_BYTES;
     }
 
@@ -850,7 +705,7 @@ public final class QueuePager implements PagedMessageExpiry {
             if (index != null && !index.isEmpty()) {
                 count += index.size();
                 ready.addPagedCount(-index.size());
-                queue.journal().discard(index, queueDeleted);
+                queue.journal.discard(index, queueDeleted);
             }
         }
         updateMemoryUsage();

@@ -2,13 +2,12 @@ package io.sluicemq.broker.queue.paging;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.consumer.QueueConsumers;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.UnackedMessages;
+import io.sluicemq.broker.queue.pending.QueueState;
 
 /**
  * Pages out a queue's unacknowledged messages, oldest first, once they have reached their consumer's socket. It starts
@@ -21,32 +20,28 @@ import io.sluicemq.broker.queue.index.UnackedMessages;
 @LoopOwned
 final class UnackedMessagePager {
 
-    private final QueueContext queue;
-    private final UnackedMessages unacked;
-    private final QueueConsumers consumers;
+    private final QueueState queue;
     private boolean running;
     /** Whether a deferred entry may have become pageable since the current pass started. */
     private boolean requested;
     private boolean journalFull;
 
-    UnackedMessagePager(QueueContext queue, UnackedMessages unacked, QueueConsumers consumers) {
+    UnackedMessagePager(QueueState queue) {
         this.queue = queue;
-        this.unacked = unacked;
-        this.consumers = consumers;
     }
 
     private boolean exceedsShare() {
         if (queue.isRemoved()) {
-            return unacked.pageableBytes() > 0;
+            return queue.unacked.pageableBytes() > 0;
         }
-        QueueMemoryAccounting memory = queue.memory();
-        long share = memory.isMemoryLow() ? memory.lowMemoryResidentBytes() / 2 : memory.maxResidentBytes();
-        return unacked.pageableBytes() > share;
+        QueueMemoryAccounting memory = queue.memory;
+        long share = memory.isLow() ? memory.maxResidentBytesWhenLow() / 2 : memory.maxResidentBytes();
+        return queue.unacked.pageableBytes() > share;
     }
 
     /** Starts an asynchronous pass if too much is in memory. */
     void trim() {
-        if ((queue.memory().isMemoryTight() || queue.isRemoved()) && exceedsShare()) {
+        if ((queue.memory.isTight() || queue.isRemoved()) && exceedsShare()) {
             requested = true;
             if (!running) {
                 running = true;
@@ -57,16 +52,16 @@ final class UnackedMessagePager {
 
     private void startPass() {
         requested = false;
-        continuePass(unacked.deferredCount());
+        continuePass(queue.unacked.deferredCount());
     }
 
     private void continuePass(int deferred) {
         PageOutBudget budget = new PageOutBudget();
         int retries = deferred;
         while (!budget.isExhausted() && exceedsShare()) {
-            boolean retry = retries > 0 && unacked.deferredCount() > 0;
+            boolean retry = retries > 0 && queue.unacked.deferredCount() > 0;
             retries = retry ? retries - 1 : 0;
-            QueueEntry entry = retry ? unacked.nextDeferred() : unacked.nextUnexamined();
+            QueueEntry entry = retry ? queue.unacked.nextDeferred() : queue.unacked.nextUnexamined();
             if (entry == null) {
                 break;
             }
@@ -88,28 +83,28 @@ final class UnackedMessagePager {
         // The messages of a deleted queue are never read again.
         boolean needsRecord = !entry.hasRecord() && !queue.isRemoved();
         if (!entry.isSent() || needsRecord && !write(entry)) {
-            unacked.defer(entry);
+            queue.unacked.defer(entry);
             return 0;
         }
         Message message = entry.message;
-        unacked.dropContent(entry);
-        queue.metrics().onPagedOut(message.sizeBytes());
-        queue.memory().addIndexBytes(Message.OVERHEAD_BYTES);
-        queue.memory().release(message);
+        queue.unacked.dropContent(entry);
+        queue.counters().addPagedOut(message.sizeBytes());
+        queue.memory.adjust(Message.OVERHEAD_BYTES);
+        queue.memory.release(message);
         return needsRecord ? entry.share : 0;
     }
 
     private boolean write(QueueEntry entry) {
-        if (journalFull || !consumers.allowTransientPaging()) {
+        if (journalFull || !queue.consumers.allowTransientPaging()) {
             return false;
         }
-        long position = queue.journal().writeTransient(entry.message);
+        long position = queue.journal.writeTransient(entry.message);
         if (position >= 0) {
             entry.position = position + PagedIndex.TRANSIENT;
-            entry.share = queue.journal().lastRecordBytes();
+            entry.share = queue.journal.lastRecordBytes();
         } else if (position == QueueJournal.JOURNAL_FULL) {
             journalFull = true;
-            queue.journal().whenWritable(this::onJournalWritable);
+            queue.journal.whenWritable(this::onJournalWritable);
         }
         return position >= 0;
     }

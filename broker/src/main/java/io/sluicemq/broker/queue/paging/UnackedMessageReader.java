@@ -4,10 +4,10 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.io.IOException;
 import java.util.function.Consumer;
 
@@ -15,7 +15,7 @@ import java.util.function.Consumer;
 @LoopOwned
 public final class UnackedMessageReader implements QueueJournal.MessageReadCallback {
 
-    private final QueueContext queue;
+    private final QueueState queue;
     private final QueueEntry entry;
     private final Loop caller;
     private final Consumer<Message> callback;
@@ -23,7 +23,7 @@ public final class UnackedMessageReader implements QueueJournal.MessageReadCallb
     private Message message;
 
     /** @param callback runs on {@code caller} with the message, or with null if it cannot be read */
-    public UnackedMessageReader(QueueContext queue, QueueEntry entry, Loop caller, Consumer<Message> callback) {
+    public UnackedMessageReader(QueueState queue, QueueEntry entry, Loop caller, Consumer<Message> callback) {
         this.queue = queue;
         this.entry = entry;
         this.caller = caller;
@@ -33,7 +33,7 @@ public final class UnackedMessageReader implements QueueJournal.MessageReadCallb
     public void start() {
         location = entry.position;
         if (entry.hasRecord()) {
-            queue.journal().read(new long[] {PagedIndex.position(location)}, 1, entry.message.sizeBytes(), this);
+            queue.journal.read(new long[] {PagedIndex.position(location)}, 1, entry.message.sizeBytes(), this);
         } else {
             onComplete(0, null); // the queue was deleted
         }
@@ -51,7 +51,7 @@ public final class UnackedMessageReader implements QueueJournal.MessageReadCallb
             return;
         }
         // After a failure the caller requeues the message, and its page-in reports the error.
-        OutputHold hold = message == null ? OutputHold.NONE : queue.memory().holdOutput(null, message, false);
+        OutputHold hold = message == null ? OutputHold.NONE : queue.memory.holdOutput(null, message, false);
         queue.loop().send(caller, () -> {
             callback.accept(message);
             caller.send(queue.loop(), hold::release);

@@ -8,7 +8,6 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
@@ -17,7 +16,6 @@ import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 
 /**
  * Passes a queue's dead letters to its dead-letter sink, in order. A dead letter waits here while its message is
@@ -47,13 +45,8 @@ public final class DeadLetterBacklog {
         }
     }
 
-    private final QueueContext queue;
-    private final JournaledMessages journaled;
-    private final DequeueHandler dequeue;
+    private final QueueState queue;
     private final ArrayDeque<WaitingDeadLetter> waiting = new ArrayDeque<>(0);
-    /** Null if the broker has no journal; nothing waits then. */
-    private Runnable onProgress;
-    private Consumer<IOException> onReadFailed;
     private long memoryBytes;
     /** Follows the number that the sink takes, because the rest of a batch must be read again. */
     private int batchSize = BATCH;
@@ -62,16 +55,8 @@ public final class DeadLetterBacklog {
     /** Whether recovered dead letters wait for their targets to be recovered. */
     private boolean recovering;
 
-    DeadLetterBacklog(QueueContext queue, JournaledMessages journaled, DequeueHandler dequeue) {
+    DeadLetterBacklog(QueueState queue) {
         this.queue = queue;
-        this.journaled = journaled;
-        this.dequeue = dequeue;
-    }
-
-    /** Sets the callbacks for the end of each batch and for a read failure, which is retried after 5 seconds. */
-    public void enablePaging(Runnable progress, Consumer<IOException> readFailed) {
-        onProgress = progress;
-        onReadFailed = readFailed;
     }
 
     public int size() {
@@ -80,20 +65,20 @@ public final class DeadLetterBacklog {
 
     /** Returns the number of dead letters that are blocked by a full address, or wait behind one that is. */
     int blockedCount() {
-        int blocked = queue.deadLetters().blockedDeadLetters();
+        int blocked = queue.deadLetters.blockedDeadLetters();
         return blocked == 0 ? 0 : blocked + waiting.size();
     }
 
     private long freeBytes() {
-        return queue.memory().maxResidentBytes() - queue.deadLetters().blockedDeadLetterBytes();
+        return queue.memory.maxResidentBytes() - queue.deadLetters.blockedDeadLetterBytes();
     }
 
     /** Adds a message or placeholder. Its record, if any, must be registered as a pending dead letter. */
     void add(
             Message message, DeadLetterEvent.Reason reason, String description, long location, int share,
             Completion completion) {
-        if (onProgress == null || waiting.isEmpty() && message.hasContent() && freeBytes() > 0) {
-            queue.deadLetters().deadLetter(
+        if (!queue.canPage() || waiting.isEmpty() && message.hasContent() && freeBytes() > 0) {
+            queue.deadLetters.deadLetter(
                     message, reason, description, releaseIfTransient(location, share), share, completion);
             return;
         }
@@ -101,17 +86,17 @@ public final class DeadLetterBacklog {
         long stored = location;
         int storedShare = share;
         if (!resident && location == PagedIndex.IN_MEMORY) {
-            long position = queue.journal().writeTransient(message);
+            long position = queue.journal.writeTransient(message);
             resident = position < 0;
             if (!resident) {
                 stored = position + PagedIndex.TRANSIENT;
-                storedShare = queue.journal().lastRecordBytes();
-                journaled.addDeadLetter(DeadLetterMark.of(reason, description), 0, stored, storedShare,
+                storedShare = queue.journal.lastRecordBytes();
+                queue.journaled.addDeadLetter(DeadLetterMark.of(reason, description), 0, stored, storedShare,
                         message.headerBytes(), message.bodyBytes(), QueueEntry.NEVER);
             }
         }
         if (!resident && message.hasContent()) {
-            queue.metrics().onPagedOut(message.sizeBytes());
+            queue.counters().addPagedOut(message.sizeBytes());
         }
         append(new WaitingDeadLetter(resident ? message : null, stored, storedShare, message.sizeBytes(),
                 message.charge(), reason, description, completion));
@@ -131,7 +116,7 @@ public final class DeadLetterBacklog {
 
     private void addMemory(long delta) {
         memoryBytes += delta;
-        queue.memory().addIndexBytes(delta);
+        queue.memory.adjust(delta);
     }
 
     /** Continues asynchronously if the sink can take more dead letters. */
@@ -148,9 +133,9 @@ public final class DeadLetterBacklog {
         for (RecoveredMessages.RecoveredDeadLetter each : recovered) {
             ScheduledMessage entry = each.entry();
             queue.account().addUnreserved(entry.sizeBytes(), 1);
-            journaled.addDeadLetter(each.mark(), entry.level, entry.location, entry.share, entry.headerBytes,
+            queue.journaled.addDeadLetter(each.mark(), entry.level, entry.location, entry.share, entry.headerBytes,
                     entry.bodyBytes, entry.expiresAtMillis);
-            journaled.markDeadLetter(entry.location, (position, alreadyRecorded) -> {});
+            queue.journaled.markDeadLetter(entry.location, (position, alreadyRecorded) -> {});
             append(new WaitingDeadLetter(null, entry.location, entry.share, entry.sizeBytes(), entry.charge,
                     each.mark().reason(), each.mark().description(), null));
         }
@@ -162,7 +147,7 @@ public final class DeadLetterBacklog {
     }
 
     private long currentPosition(WaitingDeadLetter deadLetter) {
-        return journaled.deadLetterPosition(PagedIndex.position(deadLetter.location));
+        return queue.journaled.deadLetterPosition(PagedIndex.position(deadLetter.location));
     }
 
     /** Returns the position of the durable record, if there is one. */
@@ -170,7 +155,7 @@ public final class DeadLetterBacklog {
         if (!PagedIndex.isTransient(location)) {
             return location;
         }
-        queue.journal().releaseTransient(journaled.completeDeadLetter(PagedIndex.position(location)), share);
+        queue.journal.releaseTransient(queue.journaled.completeDeadLetter(PagedIndex.position(location)), share);
         return QueueEntry.NOT_JOURNALED;
     }
 
@@ -179,19 +164,19 @@ public final class DeadLetterBacklog {
         WaitingDeadLetter first = waiting.getFirst();
         long position = releaseIfTransient(first.location, first.share);
         addMemory(-first.memoryBytes());
-        dequeue.correctSize(message, first.sizeBytes);
+        queue.dequeue.correctSize(message, first.sizeBytes);
         waiting.removeFirst();
-        queue.deadLetters().deadLetter(message, first.reason, first.description, position, first.share,
+        queue.deadLetters.deadLetter(message, first.reason, first.description, position, first.share,
                 first.completion);
     }
 
     private void dropFirst() {
         WaitingDeadLetter first = waiting.removeFirst();
-        long position = journaled.completeDeadLetter(PagedIndex.position(first.location));
+        long position = queue.journaled.completeDeadLetter(PagedIndex.position(first.location));
         long location = PagedIndex.isTransient(first.location) ? position + PagedIndex.TRANSIENT : position;
-        dequeue.removeFromJournal(location, first.share, false, first.completion);
+        queue.dequeue.removeFromJournal(location, first.share, false, first.completion);
         addMemory(-first.memoryBytes());
-        dequeue.releaseAccounts(first.sizeBytes, first.charge);
+        queue.dequeue.releaseAccounts(first.sizeBytes, first.charge);
     }
 
     /** Sends the first waiting dead letters after reading those that are paged out. */
@@ -219,7 +204,7 @@ public final class DeadLetterBacklog {
             if (toRead == 0) {
                 onComplete(0, null);
             } else {
-                queue.journal().read(positions, toRead, readBytes, this);
+                queue.journal.read(positions, toRead, readBytes, this);
             }
         }
 
@@ -242,11 +227,10 @@ public final class DeadLetterBacklog {
             // If compaction has moved the record, the read is repeated at once.
             if (failure == null || currentPosition(waiting.getFirst()) != positions[read]) {
                 finish();
-            } else if (queue.journal().quarantine(failure)) {
+            } else if (queue.journal.quarantine(failure)) {
                 dropFirst();
                 finish();
             } else {
-                onReadFailed.accept(failure);
                 queue.loop().schedule(RETRY_NANOS, this::finish);
             }
         }
@@ -254,7 +238,7 @@ public final class DeadLetterBacklog {
         private void finish() {
             busy = false;
             resume();
-            onProgress.run();
+            queue.onReadCompleted();
         }
     }
 }

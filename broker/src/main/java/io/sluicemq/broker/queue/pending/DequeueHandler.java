@@ -5,17 +5,10 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.message.RemovalReason;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.journal.DeadLetterMark;
-import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
-import io.sluicemq.broker.queue.consumer.UndeliverableHereIndex;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.index.ExpiryIndex;
 import io.sluicemq.broker.queue.index.PagedIndex;
-import io.sluicemq.broker.queue.index.ReadyMessages;
 import java.util.Map;
 
 /**
@@ -31,32 +24,16 @@ public final class DequeueHandler {
     /** Dispatch stops at this many blocked dead letters, so that rejections cannot exhaust memory. */
     private static final int MAX_BLOCKED_DEAD_LETTERS = 1024;
 
-    private final QueueContext queue;
-    private final ReadyMessages ready;
-    private final PendingMessages pending;
-    private final ExpiryIndex expiryIndex;
-    private final JournaledMessages journaled;
-    private final Loop loop;
-    private final CapacityAccount account;
-    private final UndeliverableHereIndex undeliverable;
+    private final QueueState queue;
     private final DeadLetterBacklog deadLetterBacklog;
     private final RemovalCounts removals = new RemovalCounts();
 
     /** A queue without a dead-letter destination can still have blocked poison messages. */
     private boolean hasDeadLettered;
 
-    public DequeueHandler(
-            QueueContext queue, ReadyMessages ready, PendingMessages pending, ExpiryIndex expiryIndex,
-            JournaledMessages journaled, UndeliverableHereIndex undeliverable) {
+    DequeueHandler(QueueState queue) {
         this.queue = queue;
-        this.ready = ready;
-        this.pending = pending;
-        this.expiryIndex = expiryIndex;
-        this.journaled = journaled;
-        this.loop = queue.loop();
-        this.account = queue.account();
-        this.undeliverable = undeliverable;
-        this.deadLetterBacklog = new DeadLetterBacklog(queue, journaled, this);
+        this.deadLetterBacklog = new DeadLetterBacklog(queue);
     }
 
     public DeadLetterBacklog deadLetterBacklog() {
@@ -70,7 +47,7 @@ public final class DequeueHandler {
     /** Counts removals. Other classes call this only for messages that they release in bulk or from the paged index. */
     public void countRemoved(RemovalReason reason, long messages) {
         removals.add(reason, messages);
-        queue.metrics().onDequeued(reason, messages);
+        queue.counters().addRemoved(reason, messages);
     }
 
     /**
@@ -83,10 +60,10 @@ public final class DequeueHandler {
         countRemoved(reason, 1);
         markRemoved(entry);
         if (!entry.capacityTransferred) {
-            account.release(loop, entry.message.sizeBytes(), 1);
+            queue.account().release(queue.loop(), entry.message.sizeBytes(), 1);
         }
         if (entry.message.charge() != null) {
-            entry.message.charge().onRemoved(loop);
+            entry.message.charge().onRemoved(queue.loop());
         }
         releaseMemory(entry.message);
         removeFromJournal(entry.position, entry.share, recorded, completion);
@@ -109,7 +86,7 @@ public final class DequeueHandler {
     private void markRemoved(QueueEntry entry) {
         entry.markRemoved();
         if (entry.refusedBy != null) {
-            undeliverable.onRemoved(entry);
+            queue.undeliverable.onRemoved(entry);
         }
     }
 
@@ -122,11 +99,11 @@ public final class DequeueHandler {
         if (counted) {
             releaseAccounts(message);
         } else if (message.charge() != null) {
-            message.charge().onRemoved(loop);
+            message.charge().onRemoved(queue.loop());
         }
-        queue.memory().releaseUnretained(message);
+        queue.memory.releaseUnretained(message);
         if (position != QueueEntry.NOT_JOURNALED) {
-            queue.journal().recordRemoval(position, share, null);
+            queue.journal.recordRemoval(position, share, null);
         }
     }
 
@@ -138,9 +115,9 @@ public final class DequeueHandler {
     /** Releases a retained message, or the placeholder of a paged-out one, from message memory. */
     public void releaseMemory(Message message) {
         if (message.hasContent()) {
-            queue.memory().release(message);
+            queue.memory.release(message);
         } else {
-            queue.memory().addIndexBytes(-Message.OVERHEAD_BYTES);
+            queue.memory.adjust(-Message.OVERHEAD_BYTES);
         }
     }
 
@@ -150,9 +127,9 @@ public final class DequeueHandler {
 
     /** Releases one message from the queue's account and from {@code charge}, which may be null. */
     public void releaseAccounts(int sizeBytes, MessageCapacityCharge charge) {
-        account.release(loop, sizeBytes, 1);
+        queue.account().release(queue.loop(), sizeBytes, 1);
         if (charge != null) {
-            charge.onRemoved(loop);
+            charge.onRemoved(queue.loop());
         }
     }
 
@@ -160,9 +137,9 @@ public final class DequeueHandler {
     public void correctSize(Message message, int counted) {
         int more = message.sizeBytes() - counted;
         if (more > 0) {
-            account.addUnreserved(more, 0);
+            queue.account().addUnreserved(more, 0);
         } else if (more < 0) {
-            account.release(loop, -more, 0);
+            queue.account().release(queue.loop(), -more, 0);
         }
     }
 
@@ -170,38 +147,38 @@ public final class DequeueHandler {
     public void removeFromJournal(long location, int share, boolean recorded, Completion completion) {
         boolean isTransient = PagedIndex.isTransient(location);
         if (isTransient) {
-            queue.journal().releaseTransient(PagedIndex.position(location), share);
+            queue.journal.releaseTransient(PagedIndex.position(location), share);
         }
         if (isTransient || location == QueueEntry.NOT_JOURNALED) {
             if (completion != null) {
-                completion.succeed(loop);
+                completion.succeed(queue.loop());
             }
         } else if (recorded) {
-            queue.journal().releaseRecord(location, share, completion);
+            queue.journal.releaseRecord(location, share, completion);
         } else {
-            queue.journal().recordRemoval(location, share, completion);
+            queue.journal.recordRemoval(location, share, completion);
         }
     }
 
     /** Dead-letters or drops a resident ready entry. */
     public void evict(QueueEntry entry, DeadLetterEvent.Reason reason) {
-        pending.remove(entry);
+        queue.pending.remove(entry);
         deadLetter(entry, reason, null);
-        expiryIndex.onRemoved(entry);
+        queue.expiryIndex.onRemoved(entry);
     }
 
     /** Removes a resident ready entry without dead-lettering it. */
     public void discard(QueueEntry entry, RemovalReason reason) {
-        pending.remove(entry);
+        queue.pending.remove(entry);
         remove(entry, reason, false, null);
-        expiryIndex.onRemoved(entry);
+        queue.expiryIndex.onRemoved(entry);
     }
 
     /** Dead-letters or drops an entry that is no longer ready. */
     public void deadLetter(QueueEntry entry, DeadLetterEvent.Reason reason, Completion completion) {
         if (entry.capacityTransferred) {
             // The queue had no dead-letter address when the commit that rejects the entry was admitted.
-            queue.metrics().onDropped(reason);
+            queue.counters().addDropped(reason);
             remove(entry, RemovalReason.of(reason), false, completion);
             return;
         }
@@ -225,8 +202,8 @@ public final class DequeueHandler {
         // Producers keep causing overflow, so these dead letters must not accumulate without bound.
         if (queue.options().deadLetters(reason)
                 && (reason != DeadLetterEvent.Reason.MAX_LENGTH || !isDeadLetterBacklogFull())) {
-            journaled.addDeadLetter(
-                    DeadLetterMark.of(reason, description), ready.level(message.priority()), position, share,
+            queue.journaled.addDeadLetter(
+                    DeadLetterMark.of(reason, description), queue.ready.level(message.priority()), position, share,
                     message.headerBytes(), message.bodyBytes(), expiresAtMillis);
             hasDeadLettered = true;
             boolean recorded = committed || queue.options().deadLettersAtLeastOnce(reason);
@@ -237,7 +214,7 @@ public final class DequeueHandler {
             return;
         }
         releaseAccounts(message);
-        queue.metrics().onDropped(reason);
+        queue.counters().addDropped(reason);
         removeFromJournal(position, share, false, completion);
     }
 
@@ -249,13 +226,13 @@ public final class DequeueHandler {
     public void recordDeadLetter(long location, Completion completion) {
         boolean durable = location != QueueEntry.NOT_JOURNALED && !PagedIndex.isTransient(location);
         if (durable) {
-            journaled.markDeadLetter(location, queue.journal()::recordFailedDelivery);
+            queue.journaled.markDeadLetter(location, queue.journal::recordFailedDelivery);
         }
         if (completion != null && durable) {
             // At the end of the iteration, so that one record covers a batch of rejections.
-            loop.atIterationEnd(() -> queue.journal().whenDurable(() -> completion.succeed(loop)));
+            queue.loop().atIterationEnd(() -> queue.journal.whenDurable(() -> completion.succeed(queue.loop())));
         } else if (completion != null) {
-            completion.succeed(loop);
+            completion.succeed(queue.loop());
         }
     }
 
@@ -265,7 +242,7 @@ public final class DequeueHandler {
         // A target may be missing for long, so at-least-once dead letters may fill the queue's share of memory.
         return blocked >= MAX_BLOCKED_DEAD_LETTERS
                 && (!queue.options().deadLettersAtLeastOnce()
-                        || blocked >= queue.memory().maxResidentBytes() / Message.OVERHEAD_BYTES);
+                        || blocked >= queue.memory.maxResidentBytes() / Message.OVERHEAD_BYTES);
     }
 
     /** Returns whether expiry and overflow must leave messages in the queue until dead letters are unblocked. */

@@ -1,12 +1,9 @@
 package io.sluicemq.broker.queue.pending;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.capacity.CapacityAccount;
-import io.sluicemq.broker.queue.consumer.MessageGroups;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
-import io.sluicemq.broker.queue.index.ReadyMessages;
 
 /**
  * Adds and removes a queue's ready messages, keeping their totals and notifying the metrics, message groups, producer
@@ -15,21 +12,13 @@ import io.sluicemq.broker.queue.index.ReadyMessages;
 @LoopOwned
 public final class PendingMessages {
 
-    private final QueueContext queue;
-    private final ReadyMessages ready;
-    private final MessageGroups groups;
-    private final ProducerThrottle throttle;
-    private final CapacityAccount account;
+    private final QueueState queue;
     private long bodyBytes;
     private long expiring;
 
-    public PendingMessages(QueueContext queue, ReadyMessages ready, MessageGroups groups, ProducerThrottle throttle) {
+    PendingMessages(QueueState queue) {
         this.queue = queue;
-        this.ready = ready;
-        this.groups = groups;
-        this.throttle = throttle;
-        this.account = queue.account();
-        account.gate().setDrainedCondition(() -> ready.size() == 0);
+        queue.account().gate().setDrainedCondition(() -> queue.ready.size() == 0);
     }
 
     public long bodyBytes() {
@@ -47,20 +36,20 @@ public final class PendingMessages {
     }
 
     public void append(QueueEntry entry) {
-        ready.append(entry);
-        groups.onAdded(entry);
+        queue.ready.append(entry);
+        queue.groups.onAdded(entry);
         onAdded(entry);
     }
 
     public void requeue(QueueEntry entry) {
-        ready.requeue(entry);
-        groups.onAdded(entry);
+        queue.ready.requeue(entry);
+        queue.groups.onAdded(entry);
         onAdded(entry);
     }
 
     public void remove(QueueEntry entry) {
-        ready.remove(entry);
-        groups.onRemoved(entry);
+        queue.ready.remove(entry);
+        queue.groups.onRemoved(entry);
         onRemoved(entry);
     }
 
@@ -74,14 +63,14 @@ public final class PendingMessages {
         if (expiresAtMillis != QueueEntry.NEVER) {
             expiring++;
         }
-        queue.metrics().addCounts(0, 1, 0);
+        queue.counters().add(Counter.READY_MESSAGES, 1);
         queue.onDemandChanged();
     }
 
     public void onRemoved(QueueEntry entry) {
         onRemoved(entry.message.bodyBytes(), entry.expiresAtMillis);
-        if (throttle.isActive()) {
-            throttle.onRemoved(ready.size(), bodyBytes);
+        if (queue.throttle.isActive()) {
+            queue.throttle.onRemoved(queue.ready.size(), bodyBytes);
         }
     }
 
@@ -91,11 +80,11 @@ public final class PendingMessages {
         if (expiresAtMillis != QueueEntry.NEVER) {
             expiring--;
         }
-        queue.metrics().addCounts(0, -1, 0);
+        queue.counters().add(Counter.READY_MESSAGES, -1);
         queue.onDemandChanged();
-        if (ready.size() == 0 && account.hasWaiters()) {
+        if (queue.ready.size() == 0 && queue.account().hasWaiters()) {
             // Blocked producers resume when consumers have nothing left to take.
-            account.gate().scheduleGrants();
+            queue.account().gate().scheduleGrants();
         }
     }
 

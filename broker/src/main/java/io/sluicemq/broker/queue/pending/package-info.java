@@ -1,5 +1,6 @@
 /**
- * Bookkeeping for the messages in a queue. {@code PendingMessages} counts the ready ones, {@code ProducerThrottle}
- * slows producers while they accumulate, and {@code DequeueHandler} releases or dead-letters those that leave.
+ * The state that the parts of a queue share ({@code QueueState}), and the bookkeeping for its messages.
+ * {@code PendingMessages} counts the ready ones, {@code ProducerThrottle} slows producers while they accumulate, and
+ * {@code DequeueHandler} releases or dead-letters those that leave.
  */
 package io.sluicemq.broker.queue.pending;

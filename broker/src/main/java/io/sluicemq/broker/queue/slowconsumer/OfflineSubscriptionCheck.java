@@ -1,11 +1,8 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.index.ReadyMessages;
-import io.sluicemq.broker.queue.index.UnackedMessages;
+import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.Action;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.EndReason;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.LagMeasurement;
@@ -22,11 +19,8 @@ final class OfflineSubscriptionCheck {
 
     private static final long WITHIN_THRESHOLDS = -1;
 
-    private final QueueContext queue;
-    private final ReadyMessages ready;
-    private final UnackedMessages unsettled;
+    private final QueueState queue;
     private final OldestMessageAge ages;
-    private final Loop loop;
     private final SlowConsumerListener listener;
     /** The message count at the last check, if a threshold was exceeded then. */
     private long previousMessages = WITHIN_THRESHOLDS;
@@ -34,14 +28,9 @@ final class OfflineSubscriptionCheck {
     private long sinceNanos;
     private String exceededThresholds;
 
-    OfflineSubscriptionCheck(
-            QueueContext queue, ReadyMessages ready, UnackedMessages unsettled, OldestMessageAge ages,
-            SlowConsumerListener listener) {
+    OfflineSubscriptionCheck(QueueState queue, OldestMessageAge ages, SlowConsumerListener listener) {
         this.queue = queue;
-        this.ready = ready;
-        this.unsettled = unsettled;
         this.ages = ages;
-        this.loop = queue.loop();
         this.listener = listener;
     }
 
@@ -61,13 +50,13 @@ final class OfflineSubscriptionCheck {
     private LagMeasurement measure(SlowConsumerSettings settings) {
         long oldest = Long.MAX_VALUE;
         if (settings.maxAgeMillis() != SlowConsumerSettings.NONE) {
-            QueueEntry first = unsettled.oldest(); // delivered to a consumer that has ended
+            QueueEntry first = queue.unacked.oldest(); // delivered to a consumer that has ended
             oldest = Math.min(
                     ages.oldestReadyMillis(),
                     first == null ? Long.MAX_VALUE : OldestMessageAge.readySinceMillis(first.message));
         }
         return new LagMeasurement(
-                ready.size() + (long) unsettled.size(), ready.sizeBytes() + unsettled.sizeBytes(),
+                queue.ready.size() + (long) queue.unacked.size(), queue.ready.sizeBytes() + queue.unacked.sizeBytes(),
                 ages.ageMillis(oldest), -1);
     }
 
@@ -84,7 +73,7 @@ final class OfflineSubscriptionCheck {
             return false;
         }
         tooSlow = true;
-        sinceNanos = loop.nanoTime() - periodNanos;
+        sinceNanos = queue.loop().nanoTime() - periodNanos;
         return true;
     }
 
@@ -112,12 +101,13 @@ final class OfflineSubscriptionCheck {
     /** Returns a noun phrase for the cause of blocking. */
     String blockedReason() {
         return "a consumer to attach to the offline subscription, backlogged since "
-                + OldestMessageAge.toInstant(sinceNanos, loop) + " with " + exceededThresholds + " (policy flow)";
+                + OldestMessageAge.toInstant(sinceNanos, queue.loop()) + " with " + exceededThresholds
+                + " (policy flow)";
     }
 
     private SlowConsumerEvent event(SlowConsumerSettings settings, LagMeasurement lag, List<String> exceeded) {
         return new SlowConsumerEvent(
                 queue.name(), queue.account().virtualHost(), null, "", settings, lag, exceeded,
-                TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - sinceNanos), 0);
+                TimeUnit.NANOSECONDS.toMillis(queue.loop().nanoTime() - sinceNanos), 0);
     }
 }

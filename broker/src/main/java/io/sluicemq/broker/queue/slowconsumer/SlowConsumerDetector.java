@@ -1,18 +1,11 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
 import io.sluicemq.api.consumer.ConsumerTarget;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.EffectiveQueueLimits;
-import io.sluicemq.broker.queue.consumer.MessageGroups;
-import io.sluicemq.broker.queue.consumer.QueueConsumers;
-import io.sluicemq.broker.queue.context.QueueContext;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.index.ReadyMessages;
-import io.sluicemq.broker.queue.index.UnackedMessages;
-import io.sluicemq.broker.queue.pending.DequeueHandler;
+import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.Action;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.EndReason;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.LagMeasurement;
@@ -37,14 +30,7 @@ public final class SlowConsumerDetector {
 
     private static final long DROP_REPORT_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    private final QueueContext queue;
-    private final ReadyMessages ready;
-    private final DequeueHandler dequeue;
-    private final QueueConsumers consumers;
-    private final MessageGroups groups;
-    private final UnackedMessages unsettled;
-    private final CapacityAccount account;
-    private final Loop loop;
+    private final QueueState queue;
     private final EffectiveQueueLimits limits;
     private final OldestMessageAge ages;
     private final RingDropCounter ringDrops = new RingDropCounter();
@@ -59,22 +45,12 @@ public final class SlowConsumerDetector {
     /** Number of unfiltered consumers that share the queue. */
     private long sharing;
 
-    public SlowConsumerDetector(
-            QueueContext queue, ReadyMessages ready, DequeueHandler dequeue, QueueConsumers consumers,
-            MessageGroups groups, UnackedMessages unsettled, SlowConsumerListener listener) {
+    public SlowConsumerDetector(QueueState queue, SlowConsumerListener listener) {
         this.queue = queue;
-        this.ready = ready;
-        this.dequeue = dequeue;
-        this.consumers = consumers;
-        this.groups = groups;
-        this.unsettled = unsettled;
-        this.account = queue.account();
-        this.loop = queue.loop();
         this.listener = listener;
-        this.limits = new EffectiveQueueLimits(account);
-        this.ages = new OldestMessageAge(ready, loop, queue.journal());
-        this.offline =
-                new OfflineSubscriptionCheck(queue, ready, unsettled, ages, listener);
+        this.limits = new EffectiveQueueLimits(queue.account());
+        this.ages = new OldestMessageAge(queue.ready, queue.loop(), queue.journal);
+        this.offline = new OfflineSubscriptionCheck(queue, ages, listener);
     }
 
     /** Returns the address limits as modified by the policy. */
@@ -98,9 +74,9 @@ public final class SlowConsumerDetector {
         stop(EndReason.SETTINGS_CHANGED);
         settings = next;
         limits.rule(next);
-        checkedNanos = loop.nanoTime();
+        checkedNanos = queue.loop().nanoTime();
         enqueuedBefore = enqueuedCount();
-        for (QueueConsumer consumer : consumers.all()) {
+        for (QueueConsumer consumer : queue.consumers.all()) {
             onConsumerAdded(consumer);
         }
     }
@@ -115,14 +91,8 @@ public final class SlowConsumerDetector {
     }
 
     public void stop(EndReason reason) {
-        RingDropCounter.DropReport report = ringDrops.take(loop.nanoTime(), 0);
-        if (report != null) {
-            listener.onRingDrops(
-                    queue, report.messages(), report.bytes(),
-                    TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - report.sinceNanos()), report.shortfallMessages(),
-                    report.shortfallBytes());
-        }
-        for (QueueConsumer consumer : consumers.all()) {
+        reportRingDrops(queue.loop().nanoTime(), 0);
+        for (QueueConsumer consumer : queue.consumers.all()) {
             stopTracking(consumer, reason);
         }
         if (settings != null) {
@@ -133,7 +103,7 @@ public final class SlowConsumerDetector {
 
     public void onConsumerAdded(QueueConsumer consumer) {
         if (settings != null) {
-            consumer.listener = new ConsumerProgress(settings, consumer, ready);
+            consumer.listener = new ConsumerProgress(settings, consumer, queue.ready);
             progress(consumer).idle = true;
             if (!consumer.browses()) {
                 offline.reset(settings, EndReason.CONSUMER_ATTACHED);
@@ -144,7 +114,7 @@ public final class SlowConsumerDetector {
     /** Called after a consumer was removed; returns whether the queue must be deleted. */
     public boolean onConsumerRemoved(QueueConsumer consumer) {
         boolean lastDisconnected =
-                progress(consumer) != null && progress(consumer).disconnecting && !consumers.hasNonBrowsing();
+                progress(consumer) != null && progress(consumer).disconnecting && !queue.consumers.hasNonBrowsing();
         boolean delete = lastDisconnected && deletesQueue();
         if (lastDisconnected && !delete && kind == SubscriptionKind.DURABLE && progress(consumer).slow) {
             // The remaining backlog continues the same episode and is not reported again.
@@ -185,7 +155,7 @@ public final class SlowConsumerDetector {
     /** Returns whether a consumer has no work, or receives none through no fault of its own. */
     private boolean isIdle(QueueConsumer consumer) {
         return consumer.unsettled() == 0 && consumer.isWindowOpen()
-                && (ready.size() == 0 || consumer.canTake()
+                && (queue.ready.size() == 0 || consumer.canTake()
                         || (consumer.isAtLimit() && !consumer.isClientBufferFull()));
     }
 
@@ -194,7 +164,7 @@ public final class SlowConsumerDetector {
         if (settings == null || queue.isRemoved()) {
             return;
         }
-        long now = loop.nanoTime();
+        long now = queue.loop().nanoTime();
         periodNanos = Math.max(1, now - checkedNanos);
         checkedNanos = now;
         long all = enqueuedCount();
@@ -202,49 +172,49 @@ public final class SlowConsumerDetector {
         enqueuedBefore = all;
         sharing = sharing();
         findOldest();
-        for (QueueConsumer consumer : new ArrayList<>(consumers.all())) {
+        for (QueueConsumer consumer : new ArrayList<>(queue.consumers.all())) {
             // The action on one consumer may end others or delete the queue.
             if (progress(consumer) != null && settings != null) {
                 check(consumer);
             }
         }
-        if (settings != null && !consumers.hasNonBrowsing() && kind != SubscriptionKind.NONE) {
+        if (settings != null && !queue.consumers.hasNonBrowsing() && kind != SubscriptionKind.NONE) {
             if (offline.check(settings, periodNanos)) {
                 applyOfflinePolicy();
             }
         }
         unblockIfCaughtUp();
-        reportRingDrops(now);
+        reportRingDrops(now, DROP_REPORT_INTERVAL_NANOS);
+        if (queue.ready.size() == 0) {
+            ringDrops.onQueueEmpty();
+        }
     }
 
     public void onDropped(long messages, long bytes) {
         if (settings != null && settings.cycles()) {
-            ringDrops.onDropped(messages, bytes, loop.nanoTime());
+            ringDrops.onDropped(messages, bytes, queue.loop().nanoTime());
         }
     }
 
-    private void reportRingDrops(long now) {
-        RingDropCounter.DropReport report = ringDrops.take(now, DROP_REPORT_INTERVAL_NANOS);
+    private void reportRingDrops(long now, long intervalNanos) {
+        RingDropCounter.DropReport report = ringDrops.take(now, intervalNanos);
         if (report != null) {
             listener.onRingDrops(
                     queue, report.messages(), report.bytes(), TimeUnit.NANOSECONDS.toMillis(now - report.sinceNanos()),
                     report.shortfallMessages(), report.shortfallBytes());
         }
-        if (ready.size() == 0) {
-            ringDrops.onQueueEmpty();
-        }
     }
 
     private long enqueuedCount() {
         long sum = 0;
-        for (int level = 0; level < ready.levels(); level++) {
-            sum += ready.nextSequence(level);
+        for (int level = 0; level < queue.ready.levels(); level++) {
+            sum += queue.ready.nextSequence(level);
         }
         return sum;
     }
 
     private void findOldest() {
-        for (QueueConsumer consumer : consumers.all()) {
+        for (QueueConsumer consumer : queue.consumers.all()) {
             if (progress(consumer) != null) {
                 progress(consumer).oldestUnsettledMillis = Long.MAX_VALUE;
             }
@@ -252,7 +222,7 @@ public final class SlowConsumerDetector {
         if (settings.maxAgeMillis() == SlowConsumerSettings.NONE) {
             return;
         }
-        QueueEntry entry = unsettled.oldest();
+        QueueEntry entry = queue.unacked.oldest();
         for (int scanned = 0; entry != null && scanned < MAX_SCANNED; scanned++) {
             ConsumerProgress progress = entry.consumer == null ? null : progress(entry.consumer);
             if (progress != null) {
@@ -265,12 +235,12 @@ public final class SlowConsumerDetector {
 
     private void check(QueueConsumer consumer) {
         ConsumerProgress progress = progress(consumer);
-        progress.countsReady = !consumer.filters() && !groups.anyReady();
+        progress.countsReady = !consumer.filters() && !queue.groups.anyReady();
         LagMeasurement lag = measure(consumer, true);
         boolean idle = isIdle(consumer) || consumer.isStopped() || consumer.replicationWaitNanos() > periodNanos / 2;
         boolean eligible =
                 progress.started && !progress.idle && !idle && progress.wasBusy() && consumer.isLocal()
-                        && consumers.isEligible(consumer) && !dequeue.isDeadLetterBacklogFull();
+                        && queue.consumers.isEligible(consumer) && !queue.dequeue.isDeadLetterBacklogFull();
         List<String> exceeded = eligible ? exceeded(consumer, lag) : List.of();
         boolean wasIdle = progress.idle || idle;
         progress.startPeriod(idle);
@@ -298,9 +268,9 @@ public final class SlowConsumerDetector {
         }
         progress.queryInFlight = true;
         ConsumerTarget sink = consumer.sink();
-        loop.send(consumer.clientLoop(), () -> {
+        queue.loop().send(consumer.clientLoop(), () -> {
             long sent = sink.sentBytes();
-            consumer.clientLoop().send(loop, () -> {
+            consumer.clientLoop().send(queue.loop(), () -> {
                 progress.queryInFlight = false;
                 if (progress(consumer) != progress) {
                     return; // the consumer ended or the settings changed
@@ -340,8 +310,9 @@ public final class SlowConsumerDetector {
 
     private long sharing() {
         long sharing = 0;
-        for (QueueConsumer consumer : consumers.all()) {
-            if (!consumer.browses() && !consumer.filters() && !consumer.isStopped() && consumers.isEligible(consumer)) {
+        for (QueueConsumer consumer : queue.consumers.all()) {
+            if (!consumer.browses() && !consumer.filters() && !consumer.isStopped()
+                    && queue.consumers.isEligible(consumer)) {
                 sharing++;
             }
         }
@@ -387,12 +358,12 @@ public final class SlowConsumerDetector {
         ConsumerTarget sink = consumer.sink();
         ConsumerTarget.DisconnectScope scope = settings.disconnectScope();
         // Deferred, because on the same loop it would remove the consumer in the middle of the check.
-        loop.execute(() -> loop.send(consumer.clientLoop(), () -> sink.disconnectSlowConsumer(scope)));
+        queue.loop().execute(() -> queue.loop().send(consumer.clientLoop(), () -> sink.disconnectSlowConsumer(scope)));
     }
 
     /** Caps the queue at its current length, and halves the cap while the oldest message is too old. */
     private void blockProducers(boolean newlySlow, LagMeasurement lag, QueueConsumer consumer) {
-        long used = Math.max(1, account.usedMessages());
+        long used = Math.max(1, queue.account().usedMessages());
         boolean tooOld =
                 settings.maxAgeMillis() != SlowConsumerSettings.NONE && lag.oldestMillis() > settings.maxAgeMillis();
         if (newlySlow && !limits.isBlocking()) {
@@ -406,7 +377,7 @@ public final class SlowConsumerDetector {
         if (!limits.isBlocking()) {
             return;
         }
-        for (QueueConsumer consumer : consumers.all()) {
+        for (QueueConsumer consumer : queue.consumers.all()) {
             if (progress(consumer) != null && progress(consumer).slow) {
                 limits.blockReason(blockedReason(consumer)); // a different consumer may be the cause now
                 return;
@@ -422,30 +393,31 @@ public final class SlowConsumerDetector {
     /** Returns a noun phrase for the cause of blocking. */
     private String blockedReason(QueueConsumer consumer) {
         return "consumer '" + consumer.spec().tag() + "' of " + consumer.client() + ", slow since "
-                + OldestMessageAge.toInstant(progress(consumer).slowSinceNanos, loop) + " with "
+                + OldestMessageAge.toInstant(progress(consumer).slowSinceNanos, queue.loop()) + " with "
                 + progress(consumer).exceededThresholds
                 + " (policy flow)";
     }
 
     private SlowConsumerEvent event(
             QueueConsumer consumer, LagMeasurement lag, List<String> exceeded, long sinceNanos) {
-        int others = consumers.size() - (consumer.hasEnded() ? 0 : 1);
+        int others = queue.consumers.size() - (consumer.hasEnded() ? 0 : 1);
         return new SlowConsumerEvent(
-                queue.name(), account.virtualHost(), consumer.client(), consumer.spec().tag(), settings, lag, exceeded,
-                TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - sinceNanos), others);
+                queue.name(), queue.account().virtualHost(), consumer.client(), consumer.spec().tag(), settings, lag,
+                exceeded,
+                TimeUnit.NANOSECONDS.toMillis(queue.loop().nanoTime() - sinceNanos), others);
     }
 
     private void applyOfflinePolicy() {
         Action action = switch (settings.policy()) {
             case DELETE ->
-                !deletesQueue() ? Action.KEEP : queue.owner() != null ? Action.KEEP_FOR_OWNER : Action.DELETE;
+                !deletesQueue() ? Action.KEEP : queue.owner != null ? Action.KEEP_FOR_OWNER : Action.DELETE;
             case FLOW -> Action.BLOCK;
             case CYCLE, NOTIFY -> Action.NONE;
         };
         offline.report(settings, action);
         switch (action) {
             case DELETE -> queue.remove();
-            case BLOCK -> limits.block(Math.max(1, account.usedMessages()), offline.blockedReason());
+            case BLOCK -> limits.block(Math.max(1, queue.account().usedMessages()), offline.blockedReason());
             case DISCONNECT, DISCONNECT_AND_KEEP, KEEP, KEEP_FOR_OWNER, NONE -> {}
         }
     }
@@ -464,7 +436,7 @@ public final class SlowConsumerDetector {
         }
         ConsumerProgress progress = progress(consumer);
         LagMeasurement now = measure(consumer, false);
-        long sinceNanos = Math.max(1, loop.nanoTime() - checkedNanos);
+        long sinceNanos = Math.max(1, queue.loop().nanoTime() - checkedNanos);
         return new LagMeasurement(
                 now.messages(), now.bytes(), now.oldestMillis(),
                 progress.started ? progress.processedInPeriod() * 1e9 / sinceNanos : -1);
@@ -474,7 +446,7 @@ public final class SlowConsumerDetector {
     public long slowMillis(QueueConsumer consumer) {
         return progress(consumer) == null || !progress(consumer).slow
                 ? -1
-                : TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - progress(consumer).slowSinceNanos);
+                : TimeUnit.NANOSECONDS.toMillis(queue.loop().nanoTime() - progress(consumer).slowSinceNanos);
     }
 
     /** Returns null while detection is disabled. Only this class sets a consumer's listener. */

@@ -80,7 +80,7 @@ public final class EngineInspector {
 
     /** Whether dead-lettering from the queue waits for address or journal capacity. */
     public boolean deadLettersBlocked(Queue queue) {
-        return host() != null && host().effects(queue.loop().index()).deadLettersFor(queue).hasBlockedDeadLetters();
+        return host() != null && host().shard(queue.loop().index()).deadLettersFor(queue).hasBlockedDeadLetters();
     }
 
     /**
@@ -119,7 +119,7 @@ public final class EngineInspector {
         for (int i = 0; i < engine.loops(); i++) {
             engine.sessions(i).all().forEach(client -> add(client.producers().admission(), all));
             if (host() != null) {
-                add(host().effects(i).admission(), all);
+                add(host().shard(i).admission(), all);
             }
         }
         return all;

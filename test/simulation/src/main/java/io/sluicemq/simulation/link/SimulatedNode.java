@@ -191,9 +191,10 @@ final class SimulatedNode {
     String describe() {
         StringBuilder text = new StringBuilder("broker " + index + ": " + client.consumers + ", " + journal.state());
         for (Queue queue : new EngineInspector(engine).queues()) {
-            if (queue.ready() + queue.unsettled() > 0) {
+            if (queue.gauges().ready() + queue.gauges().unsettled() > 0) {
                 text.append(
-                        "\n  " + queue.name() + ": " + queue.ready() + " ready, " + queue.unsettled() + " unsettled");
+                        "\n  " + queue.name() + ": " + queue.gauges().ready() + " ready, " + queue.gauges().unsettled()
+                        + " unsettled");
             }
         }
         if (group.failures().count() == 0) {

@@ -1,0 +1,192 @@
+package io.sluicemq.broker.queue;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerError.Kind;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.dispatch.Dispatcher;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import java.util.List;
+
+/** Adds, controls and removes a queue's consumers, and serves its gets. Call on the queue's loop. */
+@LoopOwned
+public final class QueueConsumerOperations {
+
+    private final QueueCoordinator queue;
+    /** Whether an operator has paused deliveries. */
+    private boolean paused;
+    /** Whether deliveries are paused by an operator or because too many redeliveries are delayed. */
+    private boolean dispatchPaused;
+    private boolean hadConsumers;
+
+    QueueConsumerOperations(QueueCoordinator queue) {
+        this.queue = queue;
+    }
+
+    /** Adds a consumer; returns the error, or null on success. */
+    public BrokerError subscribe(QueueConsumer consumer) {
+        queue.loop().assertCurrent();
+        if (queue.isRemoved()) {
+            return new BrokerError.NotFound(Kind.QUEUE, queue.name(), queue.account().virtualHost());
+        }
+        boolean shared = queue.consumers.hasLocal() || queue.options().singleActiveConsumer();
+        if (consumer.isLocal() && (queue.consumers.hasExclusive() || consumer.spec().exclusive() && shared)) {
+            return new BrokerError.ExclusiveUse(queue.name(), queue.account().virtualHost());
+        }
+        hadConsumers |= consumer.isLocal();
+        if (!consumer.browses()) {
+            consumer.queuePaused(dispatchPaused);
+        }
+        queue.consumers.add(consumer);
+        queue.slowConsumers.onConsumerAdded(consumer);
+        queue.services.counters().add(Counter.CONSUMERS, 1);
+        queue.expiryTimer.stop();
+        return null;
+    }
+
+    /** Starts dispatch to a new consumer. Separate from {@link #subscribe} so that the response is sent first. */
+    public void startDeliveries(QueueConsumer consumer) {
+        queue.loop().assertCurrent();
+        queue.dispatcher.reoffer(consumer);
+    }
+
+    /** Removes a consumer; its deliveries stay unsettled. */
+    public void cancel(QueueConsumer consumer) {
+        queue.loop().assertCurrent();
+        if (!queue.consumers.remove(consumer)) {
+            consumer.end();
+            return;
+        }
+        end(consumer);
+        queue.services.counters().add(Counter.CONSUMERS, -1);
+        boolean delete = queue.slowConsumers.onConsumerRemoved(consumer);
+        if (!queue.consumers.hasLocal()) {
+            queue.throttle.release();
+        }
+        if (delete || !queue.consumers.hasLocal() && consumer.isLocal() && queue.options().autoDelete()
+                && hadConsumers) {
+            queue.remove();
+            return;
+        }
+        if (queue.links != null) {
+            queue.links.rescan();
+        }
+        queue.expiryTimer.restart();
+        queue.dispatcher.dispatch();
+    }
+
+    /** Cancels a consumer on the broker's initiative; returns false if it had already ended. */
+    public boolean revoke(QueueConsumer consumer) {
+        boolean active = !consumer.hasEnded();
+        cancel(consumer);
+        return active;
+    }
+
+    void end(QueueConsumer consumer) {
+        consumer.end();
+        queue.undeliverable.onConsumerEnded(consumer, queue.ready);
+        queue.groups.onConsumerEnded(consumer);
+        queue.dispatcher.onConsumerEnded(consumer);
+        queue.pager.trimUnacked();
+        consumer.returnUnusedCredit(queue.loop());
+    }
+
+    /** Sets the total number of deliveries that a consumer may receive, counted from its start. */
+    public void limit(QueueConsumer consumer, long count) {
+        queue.loop().assertCurrent();
+        consumer.limit(count);
+        queue.dispatcher.reoffer(consumer);
+    }
+
+    /**
+     * Delivers the available messages up to the consumer's limit, then discards its remaining credit unless the limit
+     * was set again meanwhile. The callback always runs afterwards, on this loop.
+     */
+    public void drain(QueueConsumer consumer, Runnable callback) {
+        queue.loop().assertCurrent();
+        if (queue.links != null && consumer.isLocal()) {
+            queue.links.demand().onDrain();
+        }
+        queue.dispatcher.drain(consumer, callback);
+    }
+
+    /** Grants shared credit to a consumer. */
+    public void grant(QueueConsumer consumer, int messages) {
+        queue.loop().assertCurrent();
+        queue.dispatcher.grant(consumer, messages);
+    }
+
+    /** Reopens a consumer's window by the bytes written to its socket. */
+    public void onWritten(QueueConsumer consumer, long bytes) {
+        assert queue.loop().isCurrent();
+        queue.dispatcher.onWritten(consumer, bytes);
+        queue.pager.trimUnacked();
+        queue.slowConsumers.checkIdle(consumer);
+    }
+
+    /** Marks another consumer's unsettled message as undeliverable to this consumer. */
+    public void refuse(QueueConsumer consumer, QueueEntry entry) {
+        queue.loop().assertCurrent();
+        if (entry.queue == queue && !queue.isRemoved()) {
+            queue.undeliverable.add(entry, consumer);
+        }
+    }
+
+    /** Pauses or resumes one consumer. */
+    public void pause(QueueConsumer consumer, ConsumerHandle.PauseReason pause) {
+        queue.loop().assertCurrent();
+        consumer.pause(pause);
+        queue.dispatcher.reoffer(consumer);
+    }
+
+    /** Pauses or resumes deliveries on an operator's request. Browsers are not affected. */
+    public void pauseDeliveries(boolean pause) {
+        queue.loop().assertCurrent();
+        paused = pause;
+        updateDispatchPause();
+    }
+
+    void updateDispatchPause() {
+        boolean pause = paused || queue.redeliveries.isFull();
+        if (queue.isRemoved() || dispatchPaused == pause) {
+            return;
+        }
+        dispatchPaused = pause;
+        if (pause) {
+            queue.throttle.release(); // paused consumers would never end the throttling
+        }
+        List<QueueConsumer> affected = queue.consumers.all().stream().filter(each -> !each.browses()).toList();
+        affected.forEach(consumer -> consumer.queuePaused(pause));
+        affected.forEach(queue.dispatcher::reoffer);
+    }
+
+    boolean isDispatchPaused() {
+        return dispatchPaused;
+    }
+
+    public boolean isPausedByOperator() {
+        return paused;
+    }
+
+    /** See {@link Dispatcher#unackedAtLimit}. */
+    public int unackedAtLimit(Object client) {
+        return queue.dispatcher.unackedAtLimit(client);
+    }
+
+    /** Delivers one message to a one-off consumer or runs {@code ifEmpty}; asynchronously after a page-in. */
+    public void get(QueueConsumer receiver, Runnable ifEmpty) {
+        queue.loop().assertCurrent();
+        receiver.end();
+        queue.expiryTimer.restart();
+        if (dispatchPaused && !receiver.isAdmin()) {
+            ifEmpty.run();
+            return;
+        }
+        if (queue.links != null && !receiver.isAdmin()) {
+            queue.links.demand().onGet();
+        }
+        queue.dispatcher.get(receiver, ifEmpty);
+    }
+}

@@ -1,0 +1,281 @@
+package io.sluicemq.broker.queue;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.DeliveryConstraint;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.history.TrafficSeries;
+import io.sluicemq.broker.queue.bridge.QueueBridges;
+import io.sluicemq.broker.queue.context.QueueCounters;
+import io.sluicemq.broker.queue.context.QueueDefinition;
+import io.sluicemq.broker.queue.dispatch.AckHandler;
+import io.sluicemq.broker.queue.dispatch.ConsumerTimeoutMonitor;
+import io.sluicemq.broker.queue.dispatch.Dispatcher;
+import io.sluicemq.broker.queue.dispatch.RedeliveryScheduler;
+import io.sluicemq.broker.queue.enqueue.EnqueueHandler;
+import io.sluicemq.broker.queue.enqueue.LastValueIndex;
+import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
+import io.sluicemq.broker.queue.enqueue.ScheduledDeliveryHandler;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
+import io.sluicemq.broker.queue.expiry.QueueExpiryTimer;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.queue.paging.QueuePager;
+import io.sluicemq.broker.queue.paging.UnackedMessageReader;
+import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
+import java.util.ArrayList;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Creates the parts of a queue and runs the steps that involve several of them. */
+@LoopOwned
+final class QueueCoordinator extends QueueState {
+
+    private static final Logger LOG = LoggerFactory.getLogger(QueueCoordinator.class);
+
+    final Queue facade;
+
+    final QueuePager pager = new QueuePager(this);
+    final ExpiryScheduler expiry = new ExpiryScheduler(this, pager.remover());
+    final Dispatcher dispatcher = new Dispatcher(this, pager);
+    final AckHandler acks = new AckHandler(this, pager, expiry, dispatcher);
+    final RedeliveryScheduler redeliveries = acks.redeliveries();
+    final ScheduledDeliveryHandler scheduled = new ScheduledDeliveryHandler(this);
+    final QueueExpiryTimer expiryTimer = new QueueExpiryTimer(this);
+    final ConsumerTimeoutMonitor consumerTimeouts = new ConsumerTimeoutMonitor(this);
+    final QueueConsumerOperations consumerOperations = new QueueConsumerOperations(this);
+    final SlowConsumerDetector slowConsumers;
+    final OverflowPolicyHandler overflow;
+    final EnqueueHandler enqueueHandler;
+    /** Null unless this is a last-value queue. */
+    final LastValueIndex lastValues;
+
+    /** Null until a link to another broker uses the queue. */
+    QueueBridges links;
+    /** Null until an XA branch uses the queue. */
+    PreparedMessages prepared;
+    /** Null until the queue first changes. */
+    TrafficSeries traffic;
+
+    private final QueueHost host;
+    private boolean trafficChanged;
+
+    QueueCoordinator(Queue facade, QueueDefinition definition, QueueHost host) {
+        super(definition, host.services(), host.journalFor(facade), host.deadLettersFor(facade));
+        this.facade = facade;
+        this.host = host;
+        this.slowConsumers = new SlowConsumerDetector(this, host.slowConsumerListener());
+        this.overflow = new OverflowPolicyHandler(this, pager, dispatcher, scheduled, slowConsumers);
+        this.lastValues = options().lastValueKey() == null ? null : new LastValueIndex(this, pager, dispatcher);
+        this.enqueueHandler = new EnqueueHandler(this, pager, expiry, dispatcher, scheduled, overflow, lastValues);
+        account().gate().setDeadlockBreaker(deadLetters::releaseDeadLetterCapacity);
+    }
+
+    void setOptions(QueueOptions effective) {
+        options.publish(effective);
+        expiry.configure(effective);
+        redeliveries.reschedule();
+    }
+
+    @Override
+    public boolean isPaused() {
+        return consumerOperations.isDispatchPaused();
+    }
+
+    @Override
+    public boolean hasPrepared() {
+        return prepared != null && !prepared.isEmpty();
+    }
+
+    @Override
+    public boolean needsHead() {
+        return dispatcher.needsHead();
+    }
+
+    @Override
+    public void cancel(QueueConsumer consumer) {
+        consumerOperations.cancel(consumer);
+    }
+
+    @Override
+    public void onExpiringPagedIn(QueueEntry entry) {
+        expiry.onPagedIn(entry);
+    }
+
+    /** Every change of a message count passes through here. */
+    @Override
+    public QueueCounters counters() {
+        if (!trafficChanged) {
+            onTrafficChanged();
+        }
+        return services.counters();
+    }
+
+    private void onTrafficChanged() {
+        trafficChanged = true;
+        if (traffic == null) {
+            traffic = new TrafficSeries(account().virtualHost(), () -> {
+                trafficChanged = false;
+                return rates.totalsWith(ready.size(), facade.gauges().unsettled());
+            });
+        }
+        if (!removed) {
+            services.history().onChanged(traffic);
+        }
+    }
+
+    @Override
+    public void onReady(int level, long sequence) {
+        if (lastValues != null) {
+            lastValues.scan(level, sequence, sequence + 1);
+        }
+    }
+
+    @Override
+    public void onReadCompleted() {
+        if (lastValues != null) {
+            lastValues.resume();
+        }
+        if (removed) {
+            return;
+        }
+        dispatcher.onReadCompleted();
+        overflow.dropOverflow();
+        expiry.trackPaged();
+    }
+
+    @Override
+    public void onMessageReleased() {
+        pager.trimUnacked();
+    }
+
+    @Override
+    public void onSkipped(Object client, DeliveryConstraint constraint) {
+        LogEvent.MESSAGE_SKIPPED.log(LOG, services.skipLog(), loop().nanoTime(),
+                "Left a message in {} for other consumers: it exceeds {} of connection {}", toString(),
+                constraint.description(), client.toString());
+    }
+
+    @Override
+    public void readUnacked(QueueEntry entry, Loop caller, Consumer<Message> callback) {
+        new UnackedMessageReader(this, entry, caller, callback).start();
+    }
+
+    @Override
+    public void onSettled(QueueEntry entry, Delivery.Outcome outcome, Completion completion, boolean committed) {
+        assert loop().isCurrent();
+        consumerTimeouts.onSettled(entry);
+        QueueConsumer consumer = entry.consumer;
+        boolean requeued = acks.settle(entry, outcome, completion, committed);
+        if (removed) {
+            return;
+        }
+        if (requeued && redeliveries.size() > 0) {
+            consumerOperations.updateDispatchPause();
+            pager.trimUnacked();
+        }
+        dispatcher.dispatch();
+        slowConsumers.checkIdle(consumer);
+        overflow.dropOverflow();
+        if (requeued) {
+            pager.trim();
+        }
+    }
+
+    @Override
+    public void onRedeliveriesChanged() {
+        if (removed) {
+            return;
+        }
+        consumerOperations.updateDispatchPause();
+        dispatcher.dispatch();
+        overflow.dropOverflow();
+        pager.trim();
+    }
+
+    @Override
+    public void onDemandChanged() {
+        overflow.onLengthChanged();
+        if (lastValues != null) {
+            lastValues.onLengthChanged();
+        }
+        if (links != null) {
+            links.demand().onChanged();
+        }
+    }
+
+    @Override
+    public void onDispatched(QueueEntry entry) {
+        consumerTimeouts.onDispatched(entry);
+        if (links != null) {
+            links.demand().onDispatched(entry);
+        }
+    }
+
+    long purge(boolean deleted) {
+        long count = scheduled.discard(deleted);
+        services.counters().add(Counter.DELAYED_MESSAGES, -count);
+        long bytes = pager.pagedBytes();
+        int paged = pager.discard(deleted);
+        if (canPage()) {
+            account().release(loop(), bytes, paged);
+        }
+        services.counters().add(Counter.READY_MESSAGES, -paged);
+        count += paged;
+        RemovalReason reason = deleted ? RemovalReason.QUEUE_DELETED : RemovalReason.PURGED;
+        dequeue.countRemoved(reason, count);
+        for (QueueEntry entry = ready.first(); entry != null; entry = ready.first()) {
+            pending.remove(entry);
+            dequeue.remove(entry, reason, deleted, null);
+            count++;
+        }
+        pending.onPurged();
+        expiryIndex.onPurged();
+        journaled.onPurged();
+        undeliverable.onPurged();
+        dispatcher.onPurged();
+        return count;
+    }
+
+    @Override
+    public void remove() {
+        loop().assertCurrent();
+        if (removed) {
+            return;
+        }
+        redeliveries.requeueAll();
+        throttle.release();
+        slowConsumers.stop(SlowConsumerEvent.EndReason.REMOVED);
+        if (traffic != null) {
+            services.history().onRemoved(traffic);
+        }
+        host.onRemoved(facade);
+        removed = true;
+        account().close();
+        purge(true);
+        pager.trimUnacked();
+        expiry.stop();
+        groups.close();
+        expiryTimer.stop();
+        for (QueueConsumer consumer : new ArrayList<>(consumers.all())) {
+            consumers.remove(consumer);
+            consumerOperations.end(consumer);
+            services.counters().add(Counter.CONSUMERS, -1);
+            ConsumerTarget sink = consumer.sink();
+            consumer.send(loop(), () -> sink.onCancelled("queue '" + name() + "' was deleted"));
+        }
+        if (links != null) {
+            links.onRemoved();
+        }
+    }
+}

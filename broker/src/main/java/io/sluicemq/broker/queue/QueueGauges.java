@@ -1,0 +1,127 @@
+package io.sluicemq.broker.queue;
+
+import io.sluicemq.api.message.Message;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.history.TrafficSeries;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
+import java.util.List;
+
+/** The current numbers and sizes of a queue's messages. Call on the queue's loop. */
+@LoopOwned
+public final class QueueGauges {
+
+    /**
+     * A consumer's statistics at one point in time.
+     *
+     * @param lag null without slow-consumer settings
+     * @param slowMillis how long it has been slow; negative if it is not
+     */
+    public record ConsumerSample(
+            Object identity, String connection, String tag, int unsettledMessages, long settledMessages,
+            SlowConsumerEvent.LagMeasurement lag, long slowMillis) {}
+
+    private final QueueCoordinator queue;
+
+    QueueGauges(QueueCoordinator queue) {
+        this.queue = queue;
+    }
+
+    public int ready() {
+        return queue.ready.size();
+    }
+
+    /** Returns the size of all ready messages: header, body and {@link Message#OVERHEAD_BYTES} each. */
+    public long readyBytes() {
+        return queue.ready.sizeBytes();
+    }
+
+    public int unsettled() {
+        return queue.unacked.size() - queue.redeliveries.size();
+    }
+
+    public long unsettledBytes() {
+        return queue.unacked.sizeBytes() - queue.redeliveries.sizeBytes();
+    }
+
+    /** Returns the size of the unacknowledged messages, without the content that is paged out. */
+    public long unsettledResidentBytes() {
+        return queue.unacked.residentBytes();
+    }
+
+    /** Returns the number of scheduled messages, including delayed redeliveries. */
+    public int delayed() {
+        return queue.scheduled.size() + queue.redeliveries.size();
+    }
+
+    /** Returns the size of the scheduled messages, counted like {@link #readyBytes}. */
+    public long delayedBytes() {
+        return queue.scheduled.sizeBytes() + queue.redeliveries.sizeBytes();
+    }
+
+    /** Returns the number of dead letters that wait for a journal read or behind blocked dead letters. */
+    public int deadLetterBacklog() {
+        return queue.dequeue.deadLetterBacklog().size();
+    }
+
+    /** Returns the {@link #deadLetterBacklog} plus the dead letters that wait for their target. */
+    public int pendingDeadLetters() {
+        return deadLetterBacklog() + queue.deadLetters.blockedDeadLetters();
+    }
+
+    /** Returns the number of ready messages in memory. */
+    public int residentMessages() {
+        return queue.pager.resident();
+    }
+
+    public long residentBytes() {
+        return queue.pager.residentBytes();
+    }
+
+    /** Returns the memory used by messages and indexes. A message shared with other queues counts in full. */
+    public long memoryBytes() {
+        return residentBytes() + queue.unacked.residentBytes() + queue.scheduled.memoryBytes()
+                + queue.pager.indexBytes()
+                + (queue.lastValues == null ? 0 : queue.lastValues.sizeBytes());
+    }
+
+    /** Returns the size of the presettled deliveries that have not reached their sockets. Visits every consumer. */
+    public long presettledBytes() {
+        long bytes = 0;
+        for (QueueConsumer consumer : queue.consumers.all()) {
+            bytes += consumer.isPresettled() ? consumer.unwrittenBytes() : 0;
+        }
+        return bytes;
+    }
+
+    public QueueStatistics statistics() {
+        queue.loop().assertCurrent();
+        long oldest = OldestMessageAge.oldestKnownMillis(queue.ready);
+        return new QueueStatistics(
+                queue.ready.size(), queue.ready.sizeBytes(), unsettled(), unsettledBytes(), delayed(), delayedBytes(),
+                pendingDeadLetters(), residentMessages(), residentBytes(), queue.consumers.size(),
+                oldest == Long.MAX_VALUE ? -1 : Math.max(0, queue.loop().currentTimeMillis() - oldest),
+                queue.consumerOperations.isPausedByOperator(),
+                queue.rates.sample(queue.loop().nanoTime()), queue.rates.enqueued(), queue.dequeue.removals());
+    }
+
+    /** Returns statistics for each consumer, in no particular order. */
+    public List<ConsumerSample> consumers() {
+        queue.loop().assertCurrent();
+        queue.slowConsumers.prepareSampling();
+        return queue.consumers.all().stream().map(this::sample).toList();
+    }
+
+    private ConsumerSample sample(QueueConsumer consumer) {
+        return new ConsumerSample(
+                consumer, consumer.client().toString(), consumer.spec().tag(), consumer.unsettled(),
+                consumer.settledMessages(), queue.slowConsumers.currentLag(consumer),
+                queue.slowConsumers.slowMillis(consumer));
+    }
+
+    /** Returns null if the queue has never changed. */
+    public TrafficSeries traffic() {
+        return queue.traffic;
+    }
+}

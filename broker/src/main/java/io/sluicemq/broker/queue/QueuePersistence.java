@@ -1,0 +1,134 @@
+package io.sluicemq.broker.queue;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.journal.QueueUpdateRecord;
+import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
+import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.queue.pending.DequeueHandler;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import java.util.function.LongPredicate;
+import java.util.function.LongUnaryOperator;
+
+/** A queue's part in recovery, checkpoints and compaction. Call on the queue's loop. */
+@LoopOwned
+public final class QueuePersistence {
+
+    private final QueueCoordinator queue;
+    /** Whether it was recovered from a tombstone, so that {@link Queue#start} removes it again. */
+    private boolean recoveredAsDeleted;
+
+    QueuePersistence(QueueCoordinator queue) {
+        this.queue = queue;
+    }
+
+    /** Adds the recovered messages. Call before {@link Queue#start}. */
+    public void restore(RecoveredMessages messages) {
+        queue.loop().assertCurrent();
+        assert queue.ready.size() == 0 : "a message was enqueued before recovery";
+        queue.journaled.restore(messages);
+        queue.dequeue.deadLetterBacklog().restore(messages.deadLetters());
+        recoveredAsDeleted = messages.isQueueDeleted();
+        queue.pager.restoreCharges(messages.takeCharges());
+        for (int level = 0; level < queue.ready.levels(); level++) {
+            PagedIndex index = messages.level(level);
+            if (index != null) {
+                queue.pending.onRecovered(index, messages.expiring(level));
+                queue.account().addUnreserved(index.sizeBytes(), index.size());
+                queue.pager.restore(level, index);
+            }
+        }
+        for (ScheduledMessage entry : messages.scheduled()) {
+            queue.account().addUnreserved(entry.sizeBytes(), 1);
+        }
+        queue.scheduled.restore(messages.scheduled());
+        queue.services.counters().add(Counter.DELAYED_MESSAGES, queue.scheduled.size());
+        queue.counters().add(Counter.READY_MESSAGES, queue.ready.size());
+        queue.rates.countRecovered((long) queue.ready.size() + queue.scheduled.size());
+        if (!messages.holds().byBranch().isEmpty()) {
+            queue.facade.prepared().restore(messages.holds());
+        }
+        if (messages.transfers() != null) {
+            queue.facade.links().restore(messages.transfers(), queue.pager);
+        }
+    }
+
+    /** Returns the position up to which messages may have been delivered; the caller must journal it. */
+    public long takeDeliveredUpTo() {
+        return queue.journaled.takeDeliveredUpTo();
+    }
+
+    /** See {@link JournaledMessages#completeDeadLetter}. */
+    public long completeDeadLetter(long position) {
+        return queue.journaled.completeDeadLetter(position);
+    }
+
+    /** See {@link DequeueHandler#recordDeadLetter}. */
+    public void recordDeadLetter(long position, Completion completion) {
+        queue.dequeue.recordDeadLetter(position, completion);
+    }
+
+    /** See {@link JournaledMessages#markDeadLetters}. */
+    public void recordDeadLetters(Consumer<QueueUpdateRecord> out) {
+        queue.journaled.markDeadLetters(queue.id(), out);
+    }
+
+    public boolean hasJournaledDeadLetters() {
+        return queue.journaled.hasDurableDeadLetters();
+    }
+
+    public boolean needsTombstone() {
+        return queue.isRemoved() || recoveredAsDeleted;
+    }
+
+    /** Returns the record that deletes the queue but keeps its pending dead letters recoverable. */
+    public TopologyRecord tombstone() {
+        QueueSpec spec = queue.facade.spec();
+        return new TopologyRecord.QueueDeclared(
+                queue.account().virtualHost(), queue.id(), queue.name(), false, spec.exclusive(), spec.autoDelete(),
+                null, spec.arguments());
+    }
+
+    /** Returns the state to checkpoint; null if the queue has nothing to recover. */
+    public QueueSnapshot snapshot() {
+        queue.loop().assertCurrent();
+        return queue.durable && (!queue.isRemoved() || hasJournaledDeadLetters())
+                ? QueueSnapshot.of(queue.id(), queue.journaled, queue.scheduled.journaled())
+                : null;
+    }
+
+    /** Reports the positions of its messages in {@code [lowest, highest]} that {@code candidate} accepts. */
+    public void findPositions(long lowest, long highest, LongPredicate candidate, LongConsumer found) {
+        queue.loop().assertCurrent();
+        queue.journaled.findPositions(lowest, highest, candidate, found);
+        queue.scheduled.findPositions(lowest, highest, candidate, found);
+        if (queue.prepared != null) {
+            queue.prepared.findPositions(candidate, found);
+        }
+    }
+
+    /** Updates positions after compaction; {@code relocation} returns a negative value for an unmoved record. */
+    public void move(long lowest, long highest, LongUnaryOperator relocation, PagedIndex.RelocationListener moved) {
+        queue.loop().assertCurrent();
+        queue.journaled.move(lowest, highest, relocation, (from, to, share) -> {
+            queue.pager.onMoved(from, to);
+            queue.undeliverable.onMoved(from, to);
+            moved.onMoved(from, to, share);
+        });
+        queue.scheduled.move(lowest, highest, relocation, moved);
+        if (queue.prepared != null) {
+            queue.prepared.move(relocation, moved);
+        }
+    }
+
+    boolean isRecoveredAsDeleted() {
+        return recoveredAsDeleted;
+    }
+}

@@ -1,0 +1,22 @@
+package io.sluicemq.broker.queue.context;
+
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.RemovalReason;
+
+/** Counts queue activity for the broker's metrics. Called on the queue's loop. */
+public interface QueueCounters {
+
+    void add(Counter counter, long delta);
+
+    /** Counts messages that left a queue. */
+    void addRemoved(RemovalReason reason, long messages);
+
+    /** Counts a message that was dropped instead of dead-lettered. */
+    void addDropped(DeadLetterEvent.Reason reason);
+
+    default void addPagedOut(long bytes) {
+        add(Counter.PAGED_OUT, 1);
+        add(Counter.PAGED_OUT_BYTES, bytes);
+    }
+}

@@ -1,0 +1,16 @@
+package io.sluicemq.broker.queue.context;
+
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.queue.options.QueueOptions;
+
+/**
+ * The properties of a queue that are fixed when it is declared or recovered.
+ *
+ * @param options the declared options, without those of policies and address settings
+ * @param id the id under which its messages are journaled or paged; 0 without a journal
+ * @param durable whether the queue and its persistent messages survive a restart
+ * @param owner the connection that has exclusive use of the queue or whose close deletes it; may be null
+ */
+public record QueueDefinition(
+        QueueSpec spec, QueueOptions options, long id, boolean durable, Object owner, CapacityAccount account) {}

@@ -1,0 +1,164 @@
+package io.sluicemq.broker.queue.pending;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
+import io.sluicemq.broker.queue.consumer.MessageGroups;
+import io.sluicemq.broker.queue.consumer.QueueConsumers;
+import io.sluicemq.broker.queue.consumer.UndeliverableHereIndex;
+import io.sluicemq.broker.queue.context.DeadLetterSink;
+import io.sluicemq.broker.queue.context.QueueCounters;
+import io.sluicemq.broker.queue.context.QueueDefinition;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
+import io.sluicemq.broker.queue.context.QueueServices;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.entry.QueueEntryOwner;
+import io.sluicemq.broker.queue.index.ExpiryIndex;
+import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.queue.index.UnackedMessages;
+import io.sluicemq.broker.queue.options.QueueOptions;
+
+/**
+ * The state that all parts of a queue share: its messages, its consumers and its access to the broker. The abstract
+ * methods let a part call the parts that depend on it. All of it is confined to the queue's loop, except for the
+ * accessors of {@link QueueEntryOwner}.
+ */
+@LoopOwned
+public abstract class QueueState implements QueueEntryOwner {
+
+    /** Whether the queue and its persistent messages survive a restart. */
+    public final boolean durable;
+    /** The identity of the connection that has exclusive use of the queue or whose close deletes it, or null. */
+    public final Object owner;
+
+    public final QueueJournal journal;
+    public final DeadLetterSink deadLetters;
+    public final QueueMemoryAccounting memory;
+    public final QueueServices services;
+
+    public final ReadyMessages ready;
+    public final UnackedMessages unacked = new UnackedMessages();
+    public final ExpiryIndex expiryIndex;
+    public final JournaledMessages journaled;
+    public final QueueConsumers consumers;
+    public final UndeliverableHereIndex undeliverable;
+    public final MessageGroups groups;
+    public final ProducerThrottle throttle;
+    public final RateMeter rates;
+    public final PendingMessages pending;
+    public final DequeueHandler dequeue;
+
+    /** The declared options completed from the policies and address settings. */
+    protected final SnapshotRef<QueueOptions> options;
+    protected boolean removed;
+
+    private final long id;
+    private final String name;
+    private final Loop loop;
+    private final CapacityAccount account;
+
+    @SuppressWarnings("this-escape") // the two parts read only fields that are already set
+    protected QueueState(
+            QueueDefinition definition, QueueServices services, QueueJournal journal, DeadLetterSink deadLetters) {
+        this.id = definition.id();
+        this.name = definition.spec().name();
+        this.durable = definition.durable();
+        this.owner = definition.owner();
+        this.account = definition.account();
+        this.options = new SnapshotRef<>(definition.options());
+        this.loop = services.loop();
+        this.memory = services.memory();
+        this.services = services;
+        this.journal = journal;
+        this.deadLetters = deadLetters;
+        this.ready = new ReadyMessages(definition.options().maxPriority());
+        this.expiryIndex = new ExpiryIndex(ready);
+        this.journaled = new JournaledMessages(ready, unacked);
+        this.consumers = new QueueConsumers(definition.options().singleActiveConsumer());
+        this.undeliverable = new UndeliverableHereIndex(consumers);
+        this.groups = new MessageGroups(consumers, services.topologyMemory());
+        this.throttle = new ProducerThrottle(loop);
+        this.rates = new RateMeter(loop.nanoTime());
+        this.pending = new PendingMessages(this);
+        this.dequeue = new DequeueHandler(this);
+    }
+
+    @Override
+    public final long id() {
+        return id;
+    }
+
+    @Override
+    public final String name() {
+        return name;
+    }
+
+    @Override
+    public final QueueOptions options() {
+        return options.get();
+    }
+
+    @Override
+    public final Loop loop() {
+        return loop;
+    }
+
+    @Override
+    public final CapacityAccount account() {
+        return account;
+    }
+
+    @Override
+    public final String toString() {
+        return "queue '" + name + "' in vhost '" + account.virtualHost() + "'";
+    }
+
+    /** Returns whether the broker has a journal to which the queue can page messages out. */
+    public final boolean canPage() {
+        return id != 0;
+    }
+
+    public final boolean isRemoved() {
+        return removed;
+    }
+
+    /** Returns the broker's counters for a change of traffic. The call schedules the queue's next history sample. */
+    public abstract QueueCounters counters();
+
+    /** Returns whether deliveries are paused by an operator or because too many redeliveries are delayed. */
+    public abstract boolean isPaused();
+
+    /** Returns whether it holds messages for a prepared XA branch. */
+    public abstract boolean hasPrepared();
+
+    /** Returns whether a get or the selector of the queue needs the first message. */
+    public abstract boolean needsHead();
+
+    /** Removes a consumer; its deliveries stay unsettled. */
+    public abstract void cancel(QueueConsumer consumer);
+
+    /** Deletes the queue, dropping its messages and cancelling its consumers, once its dead letters are safe. */
+    public abstract void remove();
+
+    /** Called when the ready messages or the consumers' capacity may have changed. */
+    public abstract void onDemandChanged();
+
+    /** Called when an entry was assigned to its consumer. */
+    public abstract void onDispatched(QueueEntry entry);
+
+    /** Tells the last-value index, if any, of a message that is requeued or is appended without its content. */
+    public abstract void onReady(int level, long sequence);
+
+    /** Called when a message with an expiry time has become resident again. */
+    public abstract void onExpiringPagedIn(QueueEntry entry);
+
+    /** Called after each journal read or scan, and after the back-off that follows a failed read. */
+    public abstract void onReadCompleted();
+
+    /** Called after delayed messages were requeued, and when their memory limit may no longer be reached. */
+    public abstract void onRedeliveriesChanged();
+}

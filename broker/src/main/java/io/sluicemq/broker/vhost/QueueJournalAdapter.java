@@ -1,0 +1,231 @@
+package io.sluicemq.broker.vhost;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.OutputHold;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.SharedMessageState;
+import io.sluicemq.broker.journal.BridgeRecord;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.XaRecord;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.store.CorruptJournalException;
+import io.sluicemq.store.JournalReadCallback;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Records and reads one queue's messages in the journal of its loop. */
+@LoopOwned
+final class QueueJournalAdapter implements QueueJournal {
+
+    private static final Logger LOG = LoggerFactory.getLogger(QueueJournalAdapter.class);
+
+    private final Queue queue;
+    private final LoopContext context;
+    private final VirtualHostShard shard;
+    private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(60));
+
+    QueueJournalAdapter(Queue queue, LoopContext context, VirtualHostShard shard) {
+        this.queue = queue;
+        this.context = context;
+        this.shard = shard;
+    }
+
+    @Override
+    public void recordRemoval(long position, int share, Completion completion) {
+        context.journal().removed(queue.id(), position, share, completion);
+        if (hasTombstone() && !queue.persistence().hasJournaledDeadLetters()) {
+            shard.deleteFromJournal(queue);
+        }
+    }
+
+    private boolean hasTombstone() {
+        return queue.isRemoved() && context.queuesById.containsKey(queue.id());
+    }
+
+    @Override
+    public void releaseRecord(long position, int share, Completion completion) {
+        context.journal().releaseWhenDurable(position, share, completion);
+    }
+
+    @Override
+    public void discard(PagedIndex messages, boolean queueDeleted) {
+        DiscardTask task = new DiscardTask(messages, queueDeleted);
+        task.run();
+    }
+
+    @Override
+    public void recordDelivered() {
+        context.journal().beforeFlush(() -> {
+            long upTo = queue.persistence().takeDeliveredUpTo();
+            if (!queue.isRemoved()) {
+                context.journal().delivered(queue.id(), upTo);
+            }
+        });
+    }
+
+    @Override
+    public void recordTransfers(BridgeRecord.Transfers transfers) {
+        context.journal().append(transfers);
+    }
+
+    @Override
+    public void recordXa(XaRecord record) {
+        context.journal().append(record);
+    }
+
+    @Override
+    public boolean isReplicated() {
+        return queue.isJournaled() && context.journal().isReplicated();
+    }
+
+    @Override
+    public void whenDurable(Runnable task) {
+        context.whenDurable(task);
+    }
+
+    @Override
+    public void recordFailedDelivery(long position, int count) {
+        context.journal().failed(queue.id(), position, count);
+    }
+
+    @Override
+    public long writeTransient(Message message) {
+        long position = message.holders() instanceof SharedMessageState shared
+                ? shared.pageOut(message, queue.id(), context.journal())
+                : context.journal().pageOut(message, queue.id());
+        return position >= 0 ? position : position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
+    }
+
+    @Override
+    public int lastRecordBytes() {
+        return context.journal().lastShare();
+    }
+
+    @Override
+    public void releaseTransient(long position, int share) {
+        context.journal().releasePaged(position, share);
+    }
+
+    @Override
+    public void requestPageOut() {
+        context.memory.pageOuts().add(queue);
+    }
+
+    @Override
+    public void whenWritable(Runnable task) {
+        shard.whenWritable(task);
+    }
+
+    @Override
+    public void read(long[] positions, int count, long bytes, MessageReadCallback batch) {
+        boolean large = bytes / count >= OutputHold.MIN_BYTES;
+        Runnable reserve =
+                () -> context.memory.reads().reserve(bytes, () -> startRead(positions, count, bytes, large, batch));
+        if (large) {
+            context.memory.budget().unsent().admitRead(context.loop, bytes, reserve);
+        } else {
+            reserve.run();
+        }
+    }
+
+    @Override
+    public boolean quarantine(IOException failure) {
+        if (!(failure instanceof CorruptJournalException corrupt)) {
+            LogEvent.MESSAGES_UNREADABLE.log(LOG, failures, context.loop.nanoTime(),
+                    "Failed to read paged messages of {} from the journal; retrying in 5 s. Cause: {}", queue,
+                    failure.toString());
+            return false;
+        }
+        context.counters.increment(Counter.QUARANTINED);
+        LogEvent.MESSAGE_QUARANTINED.log(LOG, "Quarantined a corrupt message of {}: {} at offset {}", queue,
+                corrupt.file(), corrupt.offset());
+        return true;
+    }
+
+    private void startRead(long[] positions, int count, long bytes, boolean large, MessageReadCallback batch) {
+        context.journal().read(positions, count, new JournalReadCallback() {
+            private IOException decodeError;
+            private int decoded;
+
+            @Override
+            public void onRecord(long position, int type, ByteBuffer payload) {
+                if (decodeError != null) {
+                    return;
+                }
+                context.counters.increment(Counter.PAGED_IN);
+                context.counters.add(Counter.PAGED_IN_BYTES, payload.remaining());
+                try {
+                    batch.onMessage(shard.decode(payload));
+                    decoded++;
+                } catch (MalformedRecordException e) {
+                    decodeError = e;
+                }
+            }
+
+            @Override
+            public void onComplete(int records, IOException failure) {
+                context.memory.reads().release(bytes);
+                batch.onComplete(decoded, decodeError == null ? failure : decodeError);
+                if (large) {
+                    context.memory.budget().unsent().onReadCompleted(bytes);
+                }
+            }
+        });
+    }
+
+    /** Removes many messages from the journal, one batch per iteration. */
+    private final class DiscardTask implements Runnable {
+
+        private static final int BATCH_SIZE = 32 * 1024;
+
+        private final PagedIndex messages;
+        private final boolean queueDeleted;
+        private boolean deferred;
+
+        DiscardTask(PagedIndex messages, boolean queueDeleted) {
+            this.messages = messages;
+            this.queueDeleted = queueDeleted;
+        }
+
+        @Override
+        public void run() {
+            for (int left = BATCH_SIZE; left > 0 && !messages.isEmpty(); left--) {
+                long position = messages.firstPosition();
+                if (position < 0) {
+                    Message message = messages.firstMessage();
+                    if (message.charge() != null) {
+                        message.charge().onRemoved(context.loop);
+                    }
+                    context.memory.release(message);
+                } else if (messages.firstIsTransient()) {
+                    releaseTransient(position, messages.firstShare());
+                } else if (queueDeleted) {
+                    releaseRecord(position, messages.firstShare(), null);
+                } else {
+                    recordRemoval(position, messages.firstShare(), null);
+                }
+                messages.removeFirst();
+            }
+            if (!messages.isEmpty()) {
+                if (!deferred) {
+                    deferred = true;
+                    context.journalBackpressure.onDiscardStarted();
+                }
+                context.loop.execute(this);
+            } else if (deferred) {
+                context.journalBackpressure.onDiscardFinished();
+            }
+        }
+    }
+}
