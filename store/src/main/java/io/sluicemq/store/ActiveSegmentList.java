@@ -3,6 +3,7 @@ package io.sluicemq.store;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** The segments in use, sorted by position. Copy-on-write, so lookups from any thread are lock-free. */
 final class ActiveSegmentList {
@@ -14,7 +15,7 @@ final class ActiveSegmentList {
     }
 
     /** Returns the segment containing the position, or null. */
-    JournalSegment find(long position) {
+    @Nullable JournalSegment find(long position) {
         JournalSegment[] all = sorted.get();
         int low = 0;
         int high = all.length - 1;

@@ -5,7 +5,9 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An in-memory range of the journal. Any thread claims space with one atomic add; only the writer consumes complete
@@ -41,12 +43,12 @@ final class AppendBuffer {
     /** End offset of the last record. Written by the one claim that overflows the buffer. */
     private volatile int sealed = OPEN;
     /** Written by the thread that rotates buffers; read by the writer and readers. */
-    volatile AppendBuffer next;
+    volatile @Nullable AppendBuffer next;
     /** Set when the memory is recycled and may hold other records. */
     volatile boolean reused;
 
     /** Owns the memory of an oversized record; null for pooled memory. */
-    private Arena arena;
+    private @Nullable Arena arena;
     /** The users of {@link #arena}: the appending thread, the writer and any readers. */
     private final AtomicInteger users = new AtomicInteger(2);
 
@@ -80,7 +82,7 @@ final class AppendBuffer {
 
     void release() {
         if (slot < 0 && users.decrementAndGet() == 0) {
-            arena.close();
+            Objects.requireNonNull(arena).close();
         }
     }
 

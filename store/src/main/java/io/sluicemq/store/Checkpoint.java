@@ -4,6 +4,7 @@ import io.sluicemq.base.Loop;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A checkpoint in progress: append chunks, then {@link #commit} or {@link #abandon}. Any thread may call, but not
@@ -15,7 +16,7 @@ public final class Checkpoint {
     sealed interface Task {
         record Chunk(ByteBuffer bytes) implements Task {}
 
-        record Commit(Loop loop, Consumer<IOException> listener) implements Task {}
+        record Commit(Loop loop, Consumer<@Nullable IOException> listener) implements Task {}
 
         record Abandon() implements Task {}
     }
@@ -57,7 +58,7 @@ public final class Checkpoint {
      * @param listener called on {@code loop} with null on success, or with the failure, in which case the previous
      *     checkpoint remains in use
      */
-    public void commit(Loop loop, Consumer<IOException> listener) {
+    public void commit(Loop loop, Consumer<@Nullable IOException> listener) {
         checkOpen();
         closed = true;
         syncPosition = checkpointer.end();

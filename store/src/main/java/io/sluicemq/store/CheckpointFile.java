@@ -9,6 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The checkpoint file format, little-endian. The name is {@code checkpoint-} plus the position in 16 hex digits. The
@@ -83,7 +84,7 @@ record CheckpointFile(String name, long position, long replayFrom, UUID journalI
      *
      * @throws UnsupportedJournalFormatException if the format version is unsupported
      */
-    static CheckpointFile read(Disk disk, String name, Consumer<ByteBuffer> consumer) throws IOException {
+    static @Nullable CheckpointFile read(Disk disk, String name, Consumer<ByteBuffer> consumer) throws IOException {
         try (DiskFile file = disk.openReadOnly(name)) {
             long size = file.sizeBytes();
             BufferedInput in = new BufferedInput(file, size);
@@ -146,7 +147,7 @@ record CheckpointFile(String name, long position, long replayFrom, UUID journalI
         }
 
         /** Returns the next bytes, valid until the next call, or null if the file is too short. */
-        ByteBuffer take(int bytes) throws IOException {
+        @Nullable ByteBuffer take(int bytes) throws IOException {
             if (window.remaining() < bytes) {
                 offset -= window.remaining();
                 if (size - offset < bytes) {

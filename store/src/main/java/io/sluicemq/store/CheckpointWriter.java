@@ -7,9 +7,11 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes checkpoints one at a time on a dedicated thread.
@@ -32,15 +34,15 @@ final class CheckpointWriter implements JournalWorkerScheduler.Step {
     private final List<RetainedCheckpoint> retained = new ArrayList<>();
     private volatile long replayStart;
     private volatile boolean closing;
-    private volatile Checkpoint current;
+    private volatile @Nullable Checkpoint current;
 
-    private ByteBuffer out;
-    private DiskFile file;
+    private ByteBuffer out = ByteBuffer.allocate(0);
+    private @Nullable DiskFile file;
     private long fileBytes;
     private long chunks;
     private long chunkBytes;
-    private IOException failure;
-    private JournalWorkerScheduler.Worker worker;
+    private @Nullable IOException failure;
+    private JournalWorkerScheduler.@Nullable Worker worker;
 
     private record RetainedCheckpoint(String name, long replayFrom) {}
 
@@ -85,7 +87,7 @@ final class CheckpointWriter implements JournalWorkerScheduler.Step {
             pendingBytes.addAndGet(bytes.remaining());
         }
         tasks.add(task);
-        worker.wake();
+        Objects.requireNonNull(worker).wake();
     }
 
     long pendingBytes() {
@@ -102,7 +104,7 @@ final class CheckpointWriter implements JournalWorkerScheduler.Step {
         if (task == null) {
             return closing ? terminate() : JournalWorkerScheduler.UNTIL_WOKEN;
         }
-        Checkpoint checkpoint = current;
+        Checkpoint checkpoint = Objects.requireNonNull(current);
         switch (task) {
             case Checkpoint.Task.Chunk(ByteBuffer bytes) -> {
                 tasks.poll();
@@ -165,7 +167,7 @@ final class CheckpointWriter implements JournalWorkerScheduler.Step {
 
     private void begin(Checkpoint checkpoint) throws IOException {
         if (file == null) {
-            if (out == null) {
+            if (out.capacity() == 0) {
                 out = ByteBuffer.allocateDirect(BUFFER_BYTES);
             }
             file = disk.create(tempName(checkpoint));
@@ -191,7 +193,7 @@ final class CheckpointWriter implements JournalWorkerScheduler.Step {
     private void flush() throws IOException {
         out.flip();
         int count = out.remaining();
-        file.write(out, fileBytes);
+        Objects.requireNonNull(file).write(out, fileBytes);
         fileBytes += count;
         out.clear();
     }
@@ -200,7 +202,7 @@ final class CheckpointWriter implements JournalWorkerScheduler.Step {
         begin(checkpoint);
         put(CheckpointFile.encodeTrailer(chunks, chunkBytes));
         flush();
-        file.sync();
+        Objects.requireNonNull(file).sync();
         file.close();
         String name = CheckpointFile.fileName(checkpoint.position);
         disk.rename(tempName(checkpoint), name);
@@ -232,7 +234,7 @@ final class CheckpointWriter implements JournalWorkerScheduler.Step {
         if (file != null) {
             try {
                 file.close();
-                disk.delete(tempName(current));
+                disk.delete(tempName(Objects.requireNonNull(current)));
             } catch (IOException e) {
                 journal.warn(LogEvent.FILE_NOT_DELETED, "Failed to delete an incomplete checkpoint", e);
             }
@@ -242,9 +244,7 @@ final class CheckpointWriter implements JournalWorkerScheduler.Step {
         chunks = 0;
         chunkBytes = 0;
         failure = null;
-        if (out != null) {
-            out.clear();
-        }
+        out.clear();
         current = null;
         busy.set(false);
     }

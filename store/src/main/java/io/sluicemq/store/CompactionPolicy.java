@@ -2,6 +2,7 @@ package io.sluicemq.store;
 
 import java.util.HashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses the segment to compact. Normally only sparse segments are worth the copying. While the journal is full,
@@ -28,7 +29,7 @@ final class CompactionPolicy {
      *
      * @param capacityBytes the space available for copies from a segment that is not {@link #isSparse sparse}
      */
-    JournalSegment select(long replayStart, boolean full, long capacityBytes) {
+    @Nullable JournalSegment select(long replayStart, boolean full, long capacityBytes) {
         retainedAfterScan.keySet().removeIf(each -> each.deleted);
         JournalSegment best = null;
         long totalGain = 0;

@@ -11,11 +11,13 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -59,15 +61,15 @@ public final class Journal {
     private volatile long durable;
     private volatile boolean housekeeperAwaitsSync;
     private volatile Consumer<IOException> readFailureListener = failure -> {};
-    private JournalCompactor compactor;
+    private @Nullable JournalCompactor compactor;
     /** This field and the next two are confined to the housekeeping thread. */
     private boolean fullLogged;
     private int suppressedFullLogs;
     private long nextFullLineNanos;
-    private SegmentHousekeeper housekeeper;
-    private volatile JournalWorkerScheduler.Worker writerWorker;
-    private volatile JournalWorkerScheduler.Worker housekeeperWorker;
-    private volatile JournalWorkerScheduler.Worker checkpointWorker;
+    private @Nullable SegmentHousekeeper housekeeper;
+    private volatile JournalWorkerScheduler.@Nullable Worker writerWorker;
+    private volatile JournalWorkerScheduler.@Nullable Worker housekeeperWorker;
+    private volatile JournalWorkerScheduler.@Nullable Worker checkpointWorker;
     private final List<JournalWorkerScheduler.Worker> readerWorkers = new ArrayList<>();
 
     private Journal(Disk disk, JournalOptions options, JournalWorkerScheduler workers, JournalRecovery recovery) {
@@ -181,7 +183,7 @@ public final class Journal {
      *
      * @param listener null to disable compaction
      */
-    public void start(CompactionListener listener) {
+    public void start(@Nullable CompactionListener listener) {
         if (listener != null && options.compactionThreshold() > 0) {
             compactor = new JournalCompactor(this, disk, segments, tail, options, listener, this::wakeHousekeeper);
         }
@@ -208,13 +210,13 @@ public final class Journal {
             return;
         }
         checkpointer.close();
-        stop(checkpointWorker);
+        stop(Objects.requireNonNull(checkpointWorker));
         housekeeper.close();
-        stop(housekeeperWorker);
+        stop(Objects.requireNonNull(housekeeperWorker));
         readers.forEach(JournalReader::close);
         readerWorkers.forEach(Journal::stop);
         writer.close();
-        stop(writerWorker);
+        stop(Objects.requireNonNull(writerWorker));
     }
 
     private static void stop(JournalWorkerScheduler.Worker worker) {
@@ -433,7 +435,7 @@ public final class Journal {
     /** Wakes the workers that wait for a physical sync, whatever the sync mode. Writer thread only. */
     void onSynced(long position) {
         if (checkpointer.isBusy()) {
-            checkpointWorker.wake();
+            Objects.requireNonNull(checkpointWorker).wake();
         }
         if (housekeeperAwaitsSync) {
             housekeeperAwaitsSync = false;
@@ -452,7 +454,7 @@ public final class Journal {
      *
      * @return whether the warning was rate-limited, so that the caller must call again later
      */
-    boolean setFull(String reason) {
+    boolean setFull(@Nullable String reason) {
         JournalState now = state.get();
         boolean isFull = now.kind() == JournalState.Kind.FULL;
         if (now.isFinal()) {

@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
@@ -107,7 +108,7 @@ public final class JournalBackup implements Closeable {
         while (start > segments.firstKey() && scanner(start, 0).isUnused()) {
             start = segments.lowerKey(start);
         }
-        SegmentHeader header = SegmentHeader.readIfIntact(segments.get(start), disk.location());
+        SegmentHeader header = SegmentHeader.readIfIntact(Objects.requireNonNull(segments.get(start)), disk.location());
         if (header == null) {
             return Long.MAX_VALUE;
         }
@@ -136,7 +137,7 @@ public final class JournalBackup implements Closeable {
     }
 
     private SegmentScanner scanner(long start, long from) throws IOException {
-        DiskFile file = segments.get(start);
+        DiskFile file = Objects.requireNonNull(segments.get(start));
         long size = Math.max(file.sizeBytes(), SegmentHeader.BYTES);
         return new SegmentScanner(file, new JournalSegment(start, start + size), journalId, from);
     }

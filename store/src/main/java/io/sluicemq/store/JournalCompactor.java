@@ -10,8 +10,10 @@ import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Compacts sparse segments: asks the listener which records are live, copies them to the tail and reports their new
@@ -54,23 +56,23 @@ final class JournalCompactor {
     private long retryAt = Long.MIN_VALUE;
     private final Set<JournalSegment> unreadable = new HashSet<>();
     private long unreadableRetryAt;
-    private JournalSegment segment;
-    private DiskFile file;
-    private SegmentScanner scanner;
+    private @Nullable JournalSegment segment;
+    private @Nullable DiskFile file;
+    private @Nullable SegmentScanner scanner;
     /** Owns the scanner's buffer while it holds a large record, for which the heap has no budget. */
-    private Arena arena;
+    private @Nullable Arena arena;
     /** The complete payloads of the candidates. */
     private final List<ByteBuffer> payloads = new ArrayList<>();
     /** Whether the segment's last record has been read. */
     private boolean sealed;
-    private CompactionRecordBatch candidates;
+    private @Nullable CompactionRecordBatch candidates;
     private int copied;
-    private long[] from;
-    private long[] to;
-    private int[] payloadBytes;
+    private long[] from = {};
+    private long[] to = {};
+    private int[] payloadBytes = {};
     private int moveCount;
     private long copiesEnd;
-    private RecordRelocations moves;
+    private @Nullable RecordRelocations moves;
     private boolean diskExhausted;
     private long bytesCopied;
     private int batchBytes;
@@ -107,12 +109,18 @@ final class JournalCompactor {
             return advance(now, replayStart);
         } catch (IOException e) {
             // Only reads fail here. One unreadable segment must stop neither the broker nor the compaction of others.
-            journal.warn(LogEvent.COMPACTION_FAILED, "Compaction skipped unreadable segment " + segment.fileName(), e);
+            journal.warn(LogEvent.COMPACTION_FAILED, "Compaction skipped unreadable segment " + segment().fileName(),
+                    e);
             journal.onReadFailed(e);
-            unreadable.add(segment);
+            unreadable.add(segment());
             unreadableRetryAt = now + UNREADABLE_RETRY_NANOS;
             return finishSegment(now);
         }
+    }
+
+    /** The segment that is being compacted, in every phase after its selection. */
+    private JournalSegment segment() {
+        return Objects.requireNonNull(segment);
     }
 
     private long advance(long now, long replayStart) throws IOException {
@@ -121,21 +129,22 @@ final class JournalCompactor {
                 return selectSegment(now, replayStart);
             }
             case SCAN -> {
-                return scan(now);
+                return scan(segment(), Objects.requireNonNull(scanner), now);
             }
             case AWAIT_CANDIDATES -> {
-                if (!candidates.isComplete()) {
+                CompactionRecordBatch batch = Objects.requireNonNull(candidates);
+                if (!batch.isComplete()) {
                     return JournalWorkerScheduler.UNTIL_WOKEN;
                 }
-                if (keptBytes() > capacityBytes() && !policy.isSparse(segment)) {
+                if (keptBytes(batch) > capacityBytes() && !policy.isSparse(segment())) {
                     candidates = null;
                     return finishSegment(now);
                 }
-                startCopying();
+                startCopying(batch.size());
                 return 0;
             }
             case COPY -> {
-                return copy(now);
+                return copy(Objects.requireNonNull(candidates), now);
             }
             case SYNC -> {
                 if (!journal.syncForHousekeeper(copiesEnd)) {
@@ -147,11 +156,11 @@ final class JournalCompactor {
                 return 0;
             }
             case AWAIT_APPLIED -> {
-                if (!moves.isApplied()) {
+                if (!Objects.requireNonNull(moves).isApplied()) {
                     return JournalWorkerScheduler.UNTIL_WOKEN;
                 }
                 for (int i = 0; i < moveCount; i++) {
-                    JournalSegment target = segments.find(to[i]);
+                    JournalSegment target = Objects.requireNonNull(segments.find(to[i]));
                     target.retainedAfterCopy = target.retainedBytes();
                 }
                 unapplied = Long.MAX_VALUE;
@@ -206,15 +215,15 @@ final class JournalCompactor {
                 : Long.MAX_VALUE;
     }
 
-    private long keptBytes() {
-        return IntStream.range(0, candidates.size())
-                .filter(candidates::isKept)
+    private long keptBytes(CompactionRecordBatch batch) {
+        return IntStream.range(0, batch.size())
+                .filter(batch::isKept)
                 .mapToLong(i -> JournalRecordFormat.recordBytes(
                         JournalRecordFormat.MOVED_PREFIX_BYTES + payloads.get(i).limit()))
                 .sum();
     }
 
-    private long scan(long now) throws IOException {
+    private long scan(JournalSegment segment, SegmentScanner scanner, long now) throws IOException {
         if (segment.retainedRecords() == 0) {
             return finishSegment(now);
         }
@@ -234,7 +243,7 @@ final class JournalCompactor {
                 break;
             }
             bytes += scanner.payloadBytes() + JournalRecordFormat.HEADER_BYTES;
-            addCandidate(batch);
+            addCandidate(scanner, batch);
         }
         // The scanner must not be advanced past the seal.
         sealed = found == SegmentScanner.ScanResult.SEAL;
@@ -255,7 +264,7 @@ final class JournalCompactor {
         return sealed ? finishSegment(now) : 0;
     }
 
-    private void addCandidate(List<CompactionRecordBatch.Candidate> batch) {
+    private void addCandidate(SegmentScanner scanner, List<CompactionRecordBatch.Candidate> batch) {
         int type = scanner.type();
         ByteBuffer payload = scanner.payload();
         if (type == JournalRecordFormat.MOVED) {
@@ -273,15 +282,14 @@ final class JournalCompactor {
     }
 
     private long finishSegment(long now) throws IOException {
-        policy.onScanned(segment);
+        policy.onScanned(segment());
         close();
         notBefore = Math.max(notBefore, now);
         phase = Phase.SELECT;
         return 0;
     }
 
-    private void startCopying() {
-        int size = candidates.size();
+    private void startCopying(int size) {
         from = new long[size];
         to = new long[size];
         payloadBytes = new int[size];
@@ -290,18 +298,18 @@ final class JournalCompactor {
         phase = Phase.COPY;
     }
 
-    private long copy(long now) {
+    private long copy(CompactionRecordBatch batch, long now) {
         if (now < retryAt) {
             return retryAt - now; // a failed claim wakes this thread; avoid a busy loop
         }
-        for (; copied < candidates.size(); copied++) {
-            if (!candidates.isKept(copied)) {
+        for (; copied < batch.size(); copied++) {
+            if (!batch.isKept(copied)) {
                 continue;
             }
             if (moveCount == 0) {
                 unapplied = tail.claimedEnd();
             }
-            CompactionRecordBatch.Candidate record = candidates.get(copied);
+            CompactionRecordBatch.Candidate record = batch.get(copied);
             int length = JournalRecordFormat.MOVED_PREFIX_BYTES + payloads.get(copied).limit();
             int bytes = JournalRecordFormat.recordBytes(length);
             JournalSegment last = tail.lastSegment();
@@ -337,8 +345,8 @@ final class JournalCompactor {
 
     /** A copy that starts a new segment also uses up the end of the previous one, which was too small for it. */
     private void countCopy(JournalSegment previous, long position, int bytes) {
-        JournalSegment target = segments.find(position);
-        segment.compacted = true;
+        JournalSegment target = Objects.requireNonNull(segments.find(position));
+        segment().compacted = true;
         target.copiedBytes.addAndGet(bytes);
         if (target != previous && previous.copiedBytes.get() > 0) {
             previous.copiedBytes.addAndGet(bytes);

@@ -10,8 +10,10 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Verifies or dumps a journal read-only, continuing past corruption where possible. The caller must ensure that no
@@ -25,9 +27,9 @@ public final class JournalInspector {
     private final boolean payloads;
     private final long from;
     private final BiFunction<Integer, ByteBuffer, String> formatter;
-    private JournalReplayVisitor visitor;
+    private @Nullable JournalReplayVisitor visitor;
     private long scannedEnd;
-    private UUID journalId;
+    private @Nullable UUID journalId;
     private int problems;
 
     private JournalInspector(
@@ -49,7 +51,7 @@ public final class JournalInspector {
      * @throws IOException if the directory is unreadable or holds no journal
      */
     public static boolean verify(Path directory, JournalReplayVisitor visitor, PrintWriter out) throws IOException {
-        JournalInspector inspector = new JournalInspector(out, new FileSystemDisk(directory), false, false, 0, null);
+        var inspector = new JournalInspector(out, new FileSystemDisk(directory), false, false, 0, (_, _) -> "");
         inspector.visitor = visitor;
         return inspector.run();
     }
@@ -110,7 +112,7 @@ public final class JournalInspector {
     /** Detects missing files, which the per-file checks cannot. */
     private void simulateRecovery() throws IOException {
         try {
-            JournalRecovery recovery = new JournalRecovery(disk, visitor);
+            JournalRecovery recovery = new JournalRecovery(disk, Objects.requireNonNull(visitor));
             recovery.read();
             JournalSegment last = recovery.last();
             if (recovery.report().shortenedFile() != null) {
@@ -121,7 +123,7 @@ public final class JournalInspector {
             }
         } catch (UncheckedIOException e) {
             problems++;
-            out.println("UNSUPPORTED " + e.getCause().getMessage());
+            out.println("UNSUPPORTED " + Objects.requireNonNull(e.getCause()).getMessage());
         } catch (CorruptJournalException e) {
             reportCorruption(e.file(), e.offset(), e.detail());
         } catch (UnsupportedJournalFormatException e) {
@@ -167,14 +169,14 @@ public final class JournalInspector {
         } catch (CorruptJournalException e) {
             reportCorruption(e.file(), e.offset(), e.detail());
         } catch (IOException e) {
-            reportCorruption(entry.name(), 0, e.getMessage());
+            reportCorruption(entry.name(), 0, String.valueOf(e.getMessage()));
         }
     }
 
     private void checkRecords(DiskFile file, JournalSegment segment, boolean mustBeSealed, boolean isSpare)
             throws IOException {
-        SegmentScanner scanner =
-                new SegmentScanner(file, segment, SegmentHeader.maskOf(journalId), segment.firstRecord());
+        long mask = SegmentHeader.maskOf(Objects.requireNonNull(journalId));
+        SegmentScanner scanner = new SegmentScanner(file, segment, mask, segment.firstRecord());
         long records = 0;
         while (true) {
             SegmentScanner.ScanResult found = scanner.next();

@@ -2,6 +2,7 @@ package io.sluicemq.store;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /** Receives the result of one {@link JournalClient#read} in a single event on the requesting loop. */
 public interface JournalReadCallback {
@@ -16,5 +17,5 @@ public interface JournalReadCallback {
      *     failure or at the batch size limit
      * @param failure why the next record could not be read, or null
      */
-    void onComplete(int records, IOException failure);
+    void onComplete(int records, @Nullable IOException failure);
 }

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A batch of reads, filled by a reader thread and then handed to the requesting loop. Large batches are buffered
@@ -25,10 +26,10 @@ final class JournalReadRequest implements Runnable {
     private final int[] ends;
     private ByteBuffer bytes = EMPTY;
     /** Owns {@link #bytes} if they are off-heap. */
-    private Arena arena;
+    private @Nullable Arena arena;
     private int size;
     private int read;
-    private IOException failure;
+    private @Nullable IOException failure;
 
     JournalReadRequest(JournalClient client, long[] positions, int from, int count, JournalReadCallback callback) {
         this.client = client;

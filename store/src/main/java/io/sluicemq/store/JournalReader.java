@@ -11,8 +11,10 @@ import java.nio.ByteOrder;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Serves the reads of its assigned event loops in order, on a dedicated thread. The per-loop limits bound its request
@@ -35,8 +37,8 @@ final class JournalReader implements JournalWorkerScheduler.Step {
     private final CRC32C crc = new CRC32C();
     private final ByteBuffer window;
     private volatile boolean closing;
-    private JournalWorkerScheduler.Worker worker;
-    private JournalSegment windowSegment;
+    private JournalWorkerScheduler.@Nullable Worker worker;
+    private @Nullable JournalSegment windowSegment;
     private long windowStart;
     private int windowBytes;
     private int readAheadBytes;
@@ -56,12 +58,12 @@ final class JournalReader implements JournalWorkerScheduler.Step {
     /** Thread-safe. */
     void add(JournalReadRequest request) {
         requests.add(request);
-        worker.wake();
+        wake();
     }
 
-    /** Wakes the reader so that it closes deleted files. */
+    /** Wakes the reader so that it serves requests and closes deleted files. */
     void wake() {
-        worker.wake();
+        Objects.requireNonNull(worker).wake();
     }
 
     void close() {
@@ -219,7 +221,8 @@ final class JournalReader implements JournalWorkerScheduler.Step {
         } else if (type <= JournalRecordFormat.MAX_USER_TYPE) {
             request.add(type, payload);
         } else {
-            throw corrupt(segments.find(position), position); // a retry would find the same internal record
+            // A retry would find the same internal record.
+            throw corrupt(Objects.requireNonNull(segments.find(position)), position);
         }
     }
 

@@ -7,8 +7,10 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Recovers a journal in two phases. {@link #read} replays the latest intact checkpoint and the later records without
@@ -27,10 +29,10 @@ final class JournalRecovery {
     private final List<String> leftovers = new ArrayList<>();
     private final List<String> corruptCheckpoints = new ArrayList<>();
     private final List<CheckpointFile> checkpoints = new ArrayList<>();
-    private UUID journalId;
-    private JournalSegment last;
-    private JournalSegment spare;
-    private String shortenedFile;
+    private @Nullable UUID journalId;
+    private @Nullable JournalSegment last;
+    private @Nullable JournalSegment spare;
+    private @Nullable String shortenedFile;
     private long end;
     private long records;
     private long scannedBytes;
@@ -80,7 +82,7 @@ final class JournalRecovery {
         }
         scan(first, from, checkpoint == null ? from : checkpoint.position());
         if (checkpoint != null && end < checkpoint.position()) {
-            throw corrupt(last.fileName(), end - last.start,
+            throw corrupt(last().fileName(), end - last().start,
                     "invalid record, although " + checkpoint.name() + " shows that it was synced");
         }
         RecoveredRecordRetainer retainer = new RecoveredRecordRetainer(segments, end);
@@ -137,7 +139,7 @@ final class JournalRecovery {
         }
     }
 
-    private CheckpointFile chooseCheckpoint() throws IOException {
+    private @Nullable CheckpointFile chooseCheckpoint() throws IOException {
         CheckpointFile chosen = null;
         for (String name : checkpointNames.reversed()) {
             CheckpointFile checkpoint = CheckpointFile.read(disk, name, chunk -> {});
@@ -198,7 +200,7 @@ final class JournalRecovery {
     /** Returns where the next segment starts; -1 if this is the last one. */
     private long scanSegment(JournalSegment segment, long from, long snapshot, int index) throws IOException {
         try (DiskFile file = disk.openReadOnly(segment.fileName())) {
-            SegmentScanner scanner = new SegmentScanner(file, segment, SegmentHeader.maskOf(journalId), from);
+            SegmentScanner scanner = new SegmentScanner(file, segment, SegmentHeader.maskOf(journalId()), from);
             while (true) {
                 switch (scanner.next()) {
                     case SEAL -> {
@@ -236,7 +238,7 @@ final class JournalRecovery {
             header(later);
             try (DiskFile laterFile = disk.openReadOnly(later.fileName())) {
                 var laterScanner =
-                        new SegmentScanner(laterFile, later, SegmentHeader.maskOf(journalId), later.firstRecord());
+                        new SegmentScanner(laterFile, later, SegmentHeader.maskOf(journalId()), later.firstRecord());
                 if (!laterScanner.isUnused()) {
                     throw corrupt(file, hole - segment.start, "invalid record, followed by " + later.fileName());
                 }
@@ -271,8 +273,8 @@ final class JournalRecovery {
             segments.add(last);
             end = last.firstRecord();
         } else {
-            truncateTail();
-            extendLastSegment();
+            truncateTail(last());
+            last = extendLastSegment(last());
         }
         disk.syncDirectory();
     }
@@ -281,7 +283,7 @@ final class JournalRecovery {
      * Zeroes the torn tail so that no stale bytes follow new records. Always syncs, because after a process crash the
      * recovered data may exist only in the page cache.
      */
-    private void truncateTail() throws IOException {
+    private void truncateTail(JournalSegment last) throws IOException {
         try (DiskFile file = disk.open(last.fileName())) {
             if (truncatedBytes > 0) {
                 file.allocateZeros(end - last.start, truncatedBytes);
@@ -291,13 +293,13 @@ final class JournalRecovery {
     }
 
     /** Extends a truncated segment to a block boundary, with space for the seal record. */
-    private void extendLastSegment() throws IOException {
+    private JournalSegment extendLastSegment(JournalSegment last) throws IOException {
         long blocks = Math.max(last.end - last.start, end + JournalRecordFormat.SEAL_BYTES - last.start)
                 + SegmentHeader.BYTES - 1;
         JournalSegment fitting =
                 new JournalSegment(last.start, last.start + blocks / SegmentHeader.BYTES * SegmentHeader.BYTES);
         if (fitting.end == last.end) {
-            return;
+            return last;
         }
         try (DiskFile file = disk.open(last.fileName())) {
             file.allocateZeros(last.sizeBytes(), fitting.end - last.end);
@@ -309,7 +311,7 @@ final class JournalRecovery {
         }
         fitting.retain(last.retainedBytes(), last.retainedRecords());
         segments.set(segments.size() - 1, fitting);
-        last = fitting;
+        return fitting;
     }
 
     /** Creates a segment file atomically. */
@@ -330,13 +332,13 @@ final class JournalRecovery {
 
     RecoveryReport report() {
         return new RecoveryReport(checkpoints.isEmpty() ? 0 : checkpoints.getLast().position(), end, records,
-                scannedBytes, truncatedBytes > 0 ? last.fileName() : null, truncatedBytes > 0 ? end - last.start : 0,
-                truncatedBytes,
+                scannedBytes, truncatedBytes > 0 ? last().fileName() : null,
+                truncatedBytes > 0 ? end - last().start : 0, truncatedBytes,
                 List.copyOf(corruptCheckpoints), shortenedFile);
     }
 
     UUID journalId() {
-        return journalId;
+        return Objects.requireNonNull(journalId);
     }
 
     List<JournalSegment> segments() {
@@ -344,10 +346,10 @@ final class JournalRecovery {
     }
 
     JournalSegment last() {
-        return last;
+        return Objects.requireNonNull(last);
     }
 
-    JournalSegment spare() {
+    @Nullable JournalSegment spare() {
         return spare;
     }
 

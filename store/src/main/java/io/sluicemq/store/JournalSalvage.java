@@ -16,9 +16,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds every intact record of a corrupt journal and rewrites the journal so that recovery accepts it. Records are
@@ -37,9 +39,9 @@ public final class JournalSalvage {
     private final List<String> checkpointNames = new ArrayList<>();
     private final List<String> spares = new ArrayList<>();
     private final List<String> findings = new ArrayList<>();
-    private UUID journalId;
+    private @Nullable UUID journalId;
     /** The latest intact checkpoint, or null. */
-    private CheckpointFile checkpoint;
+    private @Nullable CheckpointFile checkpoint;
 
     private long lastGap = -1;
 
@@ -98,13 +100,17 @@ public final class JournalSalvage {
         }
     }
 
+    private UUID journalId() {
+        return Objects.requireNonNull(journalId);
+    }
+
     private void scanSegments(List<Disk.Entry> files) throws IOException {
         long limit = Long.MAX_VALUE;
         for (Disk.Entry entry : files.reversed()) {
             long start = SegmentHeader.startOf(entry.name());
             if (start >= 0) {
                 JournalSegment segment = new JournalSegment(start, Math.min(limit, start + entry.sizeBytes()));
-                segments.put(start, SalvagedSegment.scan(disk, segment, journalId));
+                segments.put(start, SalvagedSegment.scan(disk, segment, journalId()));
                 limit = start;
             }
         }
@@ -138,7 +144,7 @@ public final class JournalSalvage {
         }
     }
 
-    private boolean isSpare(SalvagedSegment candidate, SalvagedSegment previous) {
+    private boolean isSpare(SalvagedSegment candidate, @Nullable SalvagedSegment previous) {
         return candidate.isEmpty()
                 && candidate.segment.start == segments.lastKey()
                 && previous != null
@@ -146,7 +152,7 @@ public final class JournalSalvage {
     }
 
     /** Whether a crash or a shutdown can leave an unsealed segment in this state. */
-    private boolean isRegularEnd(SalvagedSegment last, SalvagedSegment later) {
+    private boolean isRegularEnd(SalvagedSegment last, @Nullable SalvagedSegment later) {
         return last.dataEnd >= checkpointPosition()
                 && last.segment.end > last.dataEnd
                 && last.segment.sizeBytes() % SegmentHeader.BYTES == 0
@@ -266,9 +272,9 @@ public final class JournalSalvage {
         JournalSegment tail = new JournalSegment(start, start + NEW_SEGMENT_BYTES);
         replace(tail.fileName(), originals, file -> {
             file.allocateZeros(0, tail.sizeBytes());
-            file.write(new SegmentHeader(start, journalId).encode(), 0);
+            file.write(new SegmentHeader(start, journalId()).encode(), 0);
             file.write(JournalRecordFormat.encodeSynced(JournalRecordFormat.MARK, ByteBuffer.allocate(0),
-                    tail.firstRecord(), SegmentHeader.maskOf(journalId)), SegmentHeader.BYTES);
+                    tail.firstRecord(), SegmentHeader.maskOf(journalId())), SegmentHeader.BYTES);
         });
         long from = segments.values().stream()
                 .filter(each -> each.dataEnd >= replayFrom() || each.segment.start == segments.lastKey())
@@ -307,7 +313,7 @@ public final class JournalSalvage {
                         file, CheckpointFile.HEADER_BYTES + chunks * CheckpointFile.CHUNK_HEADER_BYTES + bytes[0]);
             }
         }
-        file.write(CheckpointFile.encodeHeader(checkpointPosition(), from, journalId), 0);
+        file.write(CheckpointFile.encodeHeader(checkpointPosition(), from, journalId()), 0);
         for (ByteBuffer chunk : extraChunks) {
             file.write(CheckpointFile.encodeChunkHeader(chunk, chunks++), file.sizeBytes());
             file.write(chunk.duplicate(), file.sizeBytes());

@@ -3,6 +3,7 @@ package io.sluicemq.store;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The in-memory end of the journal, where all threads claim space concurrently.
@@ -25,13 +26,13 @@ final class JournalTail {
     private final ConcurrentLinkedQueue<AppendBuffer> free = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean rotating = new AtomicBoolean();
     private final AtomicBoolean oversizedInUse = new AtomicBoolean();
-    private final AtomicReference<JournalSegment> spare = new AtomicReference<>();
+    private final AtomicReference<@Nullable JournalSegment> spare = new AtomicReference<>();
     private volatile AppendBuffer current;
     private int allocated; // guarded by `rotating`
     private volatile boolean contended;
     private volatile long wantedSegmentBytes;
-    private Runnable onCapacity;
-    private Runnable onSpareWanted;
+    private Runnable onCapacity = () -> {};
+    private Runnable onSpareWanted = () -> {};
 
     /** @param end position of the next record, in the last segment */
     JournalTail(JournalOptions options, ActiveSegmentList segments, JournalSegment last, long end) {
@@ -96,7 +97,7 @@ final class JournalTail {
     }
 
     /** Installs the next buffer with the caller's record claimed at offset 0; returns null if none is available. */
-    private AppendBuffer rotate(AppendBuffer buffer, int bytes) {
+    private @Nullable AppendBuffer rotate(AppendBuffer buffer, int bytes) {
         int sealed = buffer.sealed();
         if (sealed == AppendBuffer.OPEN) {
             return null; // the overflowing claim has not published the end offset yet
@@ -108,7 +109,7 @@ final class JournalTail {
         if (newSegment) {
             segment = spare.get();
             available = segment == null ? 0 : segment.end - JournalRecordFormat.SEAL_BYTES - segment.firstRecord();
-            if (available < bytes) {
+            if (segment == null || available < bytes) {
                 wantedSegmentBytes = Math.max(wantedSegmentBytes, segmentBytesFor(bytes));
                 onSpareWanted.run();
                 return null;
@@ -132,7 +133,7 @@ final class JournalTail {
         return next;
     }
 
-    private AppendBuffer take(JournalSegment segment, long base, long available, int bytes) {
+    private @Nullable AppendBuffer take(JournalSegment segment, long base, long available, int bytes) {
         if (bytes > bufferBytes) {
             if (!oversizedInUse.compareAndSet(false, true)) {
                 return null;
@@ -186,7 +187,7 @@ final class JournalTail {
     }
 
     /** The preallocated next segment, or null. */
-    JournalSegment spare() {
+    @Nullable JournalSegment spare() {
         return spare.get();
     }
 

@@ -11,6 +11,7 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes complete records in position order with group commit: records appended during a sync form the next batch.
@@ -44,7 +45,7 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
     private final AtomicLong syncRequested = new AtomicLong();
     private volatile boolean closing;
 
-    private DiskFile file;
+    private @Nullable DiskFile file;
     private ByteBuffer view;
     private int offset;
     private boolean syncDue;
@@ -196,13 +197,13 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
                 if (written == synced) {
                     unsyncedSinceNanos = workers.nanoTime();
                 }
-                open();
+                DiskFile target = open();
                 view.limit(end).position(offset);
                 long fileOffset = buffer.base + offset - buffer.segment.start;
                 if (mode instanceof SyncMode.Always) {
-                    file.writeBeforeSync(view, fileOffset);
+                    target.writeBeforeSync(view, fileOffset);
                 } else {
-                    file.write(view, fileOffset);
+                    target.write(view, fileOffset);
                 }
                 offset = end;
                 written = buffer.base + end;
@@ -244,27 +245,27 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
         tail.recycle(done);
     }
 
-    private void open() throws IOException {
+    private DiskFile open() throws IOException {
         if (file == null) {
             file = disk.open(buffer.segment.fileName());
         }
+        return file;
     }
 
     private void seal(JournalSegment next) throws IOException {
-        open();
+        DiskFile target = open();
         long position = buffer.base + offset;
         seal.clear().putLong(JournalRecordFormat.HEADER_BYTES, next.start);
         JournalRecordFormat.complete(seal, 0, JournalRecordFormat.SEAL_PAYLOAD_BYTES, JournalRecordFormat.SEAL,
                 position, synced,
                 journal.journalId(), new java.util.zip.CRC32C());
-        file.write(seal.clear(), position - buffer.segment.start);
+        target.write(seal.clear(), position - buffer.segment.start);
         syncFile(position - synced);
-        file.close();
+        target.close();
         file = null;
     }
 
     private void sync() throws IOException {
-        open();
         syncFile(written - synced);
         synced = written;
         journal.onSynced(synced);
@@ -272,8 +273,9 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
     }
 
     private void syncFile(long bytes) throws IOException {
+        DiskFile target = open();
         long began = workers.nanoTime();
-        file.sync();
+        target.sync();
         syncNanos.record(workers.nanoTime() - began);
         syncBytes.record(bytes);
         syncs++;

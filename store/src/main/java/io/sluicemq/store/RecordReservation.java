@@ -2,15 +2,18 @@ package io.sluicemq.store;
 
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.Arrays;
+import java.util.Objects;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /** Buffer space claimed for one record. Owned by one thread and reused to avoid allocation. */
 final class RecordReservation {
 
     private final CRC32C crc = new CRC32C();
     private ByteBuffer[] views = new ByteBuffer[8];
-    private AppendBuffer buffer;
-    private ByteBuffer view;
+    private @Nullable AppendBuffer buffer;
+    private @Nullable ByteBuffer view;
     private int offset;
 
     void set(AppendBuffer claimedIn, int claimedAt) {
@@ -25,7 +28,7 @@ final class RecordReservation {
             return target.memory.duplicate().order(ByteOrder.LITTLE_ENDIAN);
         }
         if (slot >= views.length) {
-            views = java.util.Arrays.copyOf(views, Math.max(slot + 1, views.length * 2));
+            views = Arrays.copyOf(views, Math.max(slot + 1, views.length * 2));
         }
         if (views[slot] == null) {
             views[slot] = target.memory.duplicate().order(ByteOrder.LITTLE_ENDIAN);
@@ -36,16 +39,16 @@ final class RecordReservation {
     /** Returns a view whose position and limit delimit the payload. */
     ByteBuffer payload(int payloadBytes) {
         int start = offset + JournalRecordFormat.HEADER_BYTES;
-        view.limit(start + payloadBytes).position(start);
-        return view;
+        return Objects.requireNonNull(view).limit(start + payloadBytes).position(start);
     }
 
     /** Publishes the record to the writer. */
     void complete(int payloadBytes, int type, long synced, long journalId) {
-        long position = buffer.base + offset;
-        JournalRecordFormat.complete(view, offset, payloadBytes, type, position, Math.min(synced, position), journalId,
-                crc);
-        buffer.release();
+        AppendBuffer claimed = Objects.requireNonNull(buffer);
+        long position = claimed.base + offset;
+        JournalRecordFormat.complete(Objects.requireNonNull(view), offset, payloadBytes, type, position,
+                Math.min(synced, position), journalId, crc);
+        claimed.release();
         buffer = null;
         view = null;
     }

@@ -1,6 +1,7 @@
 package io.sluicemq.store;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The result of journal recovery.
@@ -20,8 +21,8 @@ public record RecoveryReport(
         long end,
         long records,
         long scannedBytes,
-        String truncatedFile,
+        @Nullable String truncatedFile,
         long truncatedOffset,
         long truncatedBytes,
         List<String> corruptCheckpoints,
-        String shortenedFile) {}
+        @Nullable String shortenedFile) {}

@@ -9,6 +9,7 @@ import java.util.HexFormat;
 import java.util.UUID;
 import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The first block of a segment file, little-endian. The file name is the start position in 16 hex digits plus
@@ -68,7 +69,7 @@ record SegmentHeader(long start, UUID journalId) {
      *
      * @throws UnsupportedJournalFormatException if it is intact, but has another format version
      */
-    static SegmentHeader readIfIntact(DiskFile file, String directory) throws IOException {
+    static @Nullable SegmentHeader readIfIntact(DiskFile file, String directory) throws IOException {
         ByteBuffer block = ByteBuffer.allocate(BYTES);
         file.read(block, 0);
         if (!block.slice(0, MAGIC.length).equals(ByteBuffer.wrap(MAGIC))) {

@@ -5,6 +5,8 @@ import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
 import io.sluicemq.store.disk.DiskFullException;
 import java.io.IOException;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Preallocates the next segment, monitors disk space, deletes unused segments and drives compaction.
@@ -32,19 +34,18 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     private final JournalOptions options;
     private final JournalWorkerScheduler workers;
     private final CheckpointWriter checkpointer;
-    private final JournalCompactor compactor;
+    private final @Nullable JournalCompactor compactor;
     private final Runnable segmentDeleted;
     private volatile boolean closing;
 
-    private JournalSegment allocating;
-    private DiskFile file;
-    private String fileName;
+    private @Nullable JournalSegment allocating;
+    private @Nullable DiskFile file;
     private long allocated;
     private boolean zeroFill;
     private long lastAllocationNanos;
     private long lastAllocationPosition = -1;
-    private String noSpareReason;
-    private String lowDiskReason;
+    private @Nullable String noSpareReason;
+    private @Nullable String lowDiskReason;
     private long spareNotBefore;
     private long oversizedBytes;
     private long oversizedSince;
@@ -61,7 +62,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
             JournalOptions options,
             JournalWorkerScheduler workers,
             CheckpointWriter checkpointer,
-            JournalCompactor compactor,
+            @Nullable JournalCompactor compactor,
             Runnable segmentDeleted) {
         this.journal = journal;
         this.disk = disk;
@@ -135,10 +136,10 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
                 return 0;
             }
             if (allocated < allocating.sizeBytes()) {
-                allocateNextRange();
+                allocateNextRange(allocating, Objects.requireNonNull(file));
                 return 0;
             }
-            finish();
+            finish(allocating, Objects.requireNonNull(file));
             noSpareReason = null;
             if (compactedBytes > 0) {
                 compactedBytes = Math.max(0, compactedBytes - allocated);
@@ -153,8 +154,8 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         }
     }
 
-    private void allocateNextRange() throws IOException {
-        long bytes = allocating.sizeBytes() - allocated;
+    private void allocateNextRange(JournalSegment next, DiskFile file) throws IOException {
+        long bytes = next.sizeBytes() - allocated;
         if (zeroFill) {
             bytes = Math.min(ALLOCATE_BYTES, bytes);
             file.allocateZeros(allocated, bytes);
@@ -173,18 +174,18 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     }
 
     /** Returns the reason if adding {@code bytes} would exceed the maximum journal size, otherwise null. */
-    private String checkMaxSize(long bytes) {
+    private @Nullable String checkMaxSize(long bytes) {
         if (options.maxBytes() == 0) {
             return null;
         }
         JournalSegment spare = tail.spare(); // read first: a spare is added to the index before it is cleared
         long total = allocating == null ? 0 : allocating.sizeBytes();
-        boolean spareInUse = spare == null;
+        boolean spareInUse = false;
         for (JournalSegment segment : segments.all()) {
             total += segment.sizeBytes();
             spareInUse |= segment == spare;
         }
-        total += spareInUse ? 0 : spare.sizeBytes();
+        total += spare == null || spareInUse ? 0 : spare.sizeBytes();
         return total + bytes <= options.maxBytes()
                 ? null
                 : "the journal in " + disk.location() + " uses " + total + " bytes; another " + bytes
@@ -208,7 +209,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     }
 
     /** Starts allocating a spare segment, replacing the existing one if it is too small. */
-    private void begin(JournalSegment spare, long bytes, long now) throws IOException {
+    private void begin(@Nullable JournalSegment spare, long bytes, long now) throws IOException {
         long freedBytes = spare == null ? 0 : spare.sizeBytes();
         if (bytes > compactedBytes && disk.usableBytes() + freedBytes - bytes < options.diskFreeLimitBytes()) {
             throw new DiskFullException("the next segment would reduce free space below disk-free-limit", null);
@@ -223,8 +224,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
             return; // a rotation took the spare or may take it; the next step checks again
         }
         JournalSegment next = new JournalSegment(start, start + bytes);
-        fileName = next.fileName() + TEMP_SUFFIX;
-        file = disk.create(fileName);
+        file = disk.create(tempName(next));
         allocating = next;
         allocated = 0;
         long written = journal.written();
@@ -234,14 +234,13 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         lastAllocationNanos = now;
     }
 
-    private void finish() throws IOException {
-        file.write(new SegmentHeader(allocating.start, journal.id()).encode(), 0);
-        file.sync();
-        file.close();
+    private void finish(JournalSegment ready, DiskFile written) throws IOException {
+        written.write(new SegmentHeader(ready.start, journal.id()).encode(), 0);
+        written.sync();
+        written.close();
         file = null;
-        disk.rename(fileName, allocating.fileName());
+        disk.rename(tempName(ready), ready.fileName());
         disk.syncDirectory();
-        JournalSegment ready = allocating;
         allocating = null;
         tail.offerSpare(ready);
     }
@@ -250,9 +249,13 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         if (file != null) {
             file.close();
             file = null;
-            disk.delete(fileName);
+            disk.delete(tempName(Objects.requireNonNull(allocating)));
         }
         allocating = null;
+    }
+
+    private static String tempName(JournalSegment segment) {
+        return segment.fileName() + TEMP_SUFFIX;
     }
 
     private long checkFreeSpace(long now) throws IOException {

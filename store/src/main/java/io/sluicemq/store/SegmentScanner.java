@@ -6,6 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.function.IntFunction;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /** Iterates over the records of one segment file. Read-only; not thread-safe. */
 final class SegmentScanner {
@@ -35,7 +36,7 @@ final class SegmentScanner {
     private long position;
     private int length;
     /** Created lazily. */
-    private RangeChecksums sums;
+    private @Nullable RangeChecksums sums;
 
     SegmentScanner(DiskFile file, JournalSegment segment, long journalId, long from) {
         this.file = file;

@@ -15,8 +15,7 @@ public final class ThreadWorkerScheduler implements JournalWorkerScheduler {
 
     @Override
     public Worker start(String name, Step step) {
-        ThreadWorker worker = new ThreadWorker(step);
-        worker.thread = Thread.ofPlatform().name(prefix + name).daemon().unstarted(worker);
+        ThreadWorker worker = new ThreadWorker(prefix + name, step);
         worker.thread.start();
         return worker;
     }
@@ -30,12 +29,13 @@ public final class ThreadWorkerScheduler implements JournalWorkerScheduler {
     private static final class ThreadWorker implements Worker, Runnable {
 
         private final Step step;
-        private Thread thread;
+        private final Thread thread;
         private volatile boolean woken;
         private volatile boolean pausing;
 
-        ThreadWorker(Step step) {
+        ThreadWorker(String name, Step step) {
             this.step = step;
+            this.thread = Thread.ofPlatform().name(name).daemon().unstarted(this);
         }
 
         @Override

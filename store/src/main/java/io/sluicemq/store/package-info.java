@@ -4,4 +4,7 @@
  *
  * <p>Start at {@link io.sluicemq.store.Journal}. The design and file formats are in {@code docs/internals/journal.md}.
  */
+@NullMarked
 package io.sluicemq.store;
+
+import org.jspecify.annotations.NullMarked;

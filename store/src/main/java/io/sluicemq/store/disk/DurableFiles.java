@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
+import java.util.Objects;
 
 /** File operations that are durable when they return. */
 public final class DurableFiles {
@@ -54,6 +55,6 @@ public final class DurableFiles {
             sync(target);
         }
         sync(directory);
-        sync(directory.toAbsolutePath().getParent());
+        sync(Objects.requireNonNull(directory.toAbsolutePath().getParent()));
     }
 }

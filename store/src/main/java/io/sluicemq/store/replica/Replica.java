@@ -13,9 +13,11 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One node's copy of the journal directory and the documents: the state machine of the consensus log. It outlives the
@@ -37,11 +39,11 @@ public final class Replica implements AutoCloseable {
     private final Object installLock = new Object();
     private final Object markerLock = new Object();
     private final AtomicReference<LeaderEpoch> epoch = new AtomicReference<>();
-    private final AtomicReference<IOException> stopCause = new AtomicReference<>();
+    private final AtomicReference<@Nullable IOException> stopCause = new AtomicReference<>();
     private final Histogram commitNanos = Histogram.ofLatencies();
     private final Histogram entryBytes = Histogram.ofSizes();
 
-    private volatile JournalWorkerScheduler.Worker worker;
+    private volatile JournalWorkerScheduler.@Nullable Worker worker;
     private volatile ReplicaMarker marker;
     private volatile boolean markerRequested;
     private long markerDueNanos;
@@ -51,7 +53,7 @@ public final class Replica implements AutoCloseable {
 
     private volatile Map<String, byte[]> documents;
     private EpochFence fence;
-    private SnapshotDownload download;
+    private @Nullable SnapshotDownload download;
 
     private Replica(Disk files, Disk meta, JournalWorkerScheduler workers, ReplicaListener listener)
             throws IOException {
@@ -164,7 +166,7 @@ public final class Replica implements AutoCloseable {
                 && JournalFiles.isSegment(new String(entry.payloadBytes(), StandardCharsets.UTF_8))) {
             // A backup needs the segment under its real name by the time that it holds records.
             markerRequested = true;
-            worker.wake();
+            Objects.requireNonNull(worker).wake();
         }
         return directory.apply(entry);
     }
@@ -377,7 +379,7 @@ public final class Replica implements AutoCloseable {
                 stopCause.compareAndSet(null, new IOException("it is closed"));
             }
         }
-        worker.wake();
+        Objects.requireNonNull(worker).wake();
         worker.awaitTermination();
     }
 }

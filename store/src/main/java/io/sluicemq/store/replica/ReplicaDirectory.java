@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The replicated file table. Thread-safe; its monitor also guards the {@link Replica}'s applied state.
@@ -72,8 +73,11 @@ final class ReplicaDirectory {
         if (!isValid(entry, file)) {
             return false;
         }
+        if (file == null) { // only CREATE is valid without a file
+            files.put(entry.name(), ReplicaFile.create(disk, nextFileId++, entry.name()));
+            return true;
+        }
         switch (entry.kind()) {
-            case CREATE -> files.put(entry.name(), ReplicaFile.create(disk, nextFileId++, entry.name()));
             case PARTIAL_WRITE -> file.write(entry.payload(), entry.offset(), false);
             case WRITE -> file.write(entry.payload(), entry.offset(), true);
             case ZERO -> file.zero(entry.offset(), entry.payload().getLong(0));
@@ -83,12 +87,13 @@ final class ReplicaDirectory {
                 discard(files.put(file.name, file));
             }
             case DELETE -> discard(files.remove(file.name));
-            case BEGIN, DOCUMENT -> throw new IllegalArgumentException(entry.kind() + " is not a file operation");
+            case CREATE, BEGIN, DOCUMENT ->
+                throw new IllegalArgumentException(entry.kind() + " is not an operation on an existing file");
         }
         return true;
     }
 
-    private static boolean isValid(ReplicaEntry entry, ReplicaFile file) {
+    private static boolean isValid(ReplicaEntry entry, @Nullable ReplicaFile file) {
         return switch (entry.kind()) {
             case CREATE -> file == null && JournalFiles.isTemporary(entry.name());
             case RENAME -> file != null
@@ -99,7 +104,7 @@ final class ReplicaDirectory {
         };
     }
 
-    private void discard(ReplicaFile file) throws IOException {
+    private void discard(@Nullable ReplicaFile file) throws IOException {
         if (file != null) {
             file.close();
             deleted.add(file);

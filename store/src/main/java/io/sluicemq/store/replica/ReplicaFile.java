@@ -6,6 +6,7 @@ import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /** One replicated file and the running checksum of its immutable prefix. Guarded by its {@link ReplicaDirectory}. */
 final class ReplicaFile {
@@ -23,7 +24,7 @@ final class ReplicaFile {
     private long written;
     private long immutable;
     /** Open while the file has changes that no marker covers. */
-    private DiskFile unsynced;
+    private @Nullable DiskFile unsynced;
 
     private ReplicaFile(Disk disk, long id, String name, String storedName) {
         this.disk = disk;
@@ -118,7 +119,7 @@ final class ReplicaFile {
         size = Math.max(size, end);
         if (complete) {
             if (offset > immutable) {
-                update(crc, unsynced, immutable, offset); // partial writes, which recovery can no longer truncate
+                update(crc, writable(), immutable, offset); // partial writes, which recovery can no longer truncate
             }
             crc.update(bytes.duplicate());
             immutable = end;
@@ -134,15 +135,16 @@ final class ReplicaFile {
     }
 
     /** Returns the handle that the caller must sync and close, or null if nothing has changed. */
-    DiskFile takeUnsynced() {
+    @Nullable DiskFile takeUnsynced() {
         DiskFile file = unsynced;
         unsynced = null;
         return file;
     }
 
     void close() throws IOException {
-        if (unsynced != null) {
-            takeUnsynced().close();
+        DiskFile file = takeUnsynced();
+        if (file != null) {
+            file.close();
         }
     }
 

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A replica's state at one log position; identical on all nodes. The files are synced up to that position and may
@@ -76,7 +77,7 @@ record ReplicaMarker(
     }
 
     /** Returns null if the bytes are corrupt. */
-    static ReplicaMarker decode(byte[] bytes, String directory) throws IOException {
+    static @Nullable ReplicaMarker decode(byte[] bytes, String directory) throws IOException {
         int length = bytes.length - Integer.BYTES;
         if (length <= 0 || ByteBuffer.wrap(bytes).getInt(length) != checksum(bytes, length)) {
             return null;

@@ -6,6 +6,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.concurrent.TimeUnit;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /** Verifies files in the background, so that corruption is found while the other members still have intact copies. */
 final class ReplicaScrubber {
@@ -60,7 +61,7 @@ final class ReplicaScrubber {
         }
     }
 
-    private DiskFile openIfCurrent(ReplicaMarker.FileState state) throws IOException {
+    private @Nullable DiskFile openIfCurrent(ReplicaMarker.FileState state) throws IOException {
         synchronized (directory) {
             String name = state.name();
             boolean current = directory.contains(name) && directory.state(name).id() == state.id();

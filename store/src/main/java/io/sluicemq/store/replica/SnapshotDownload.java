@@ -9,7 +9,9 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Copies what a replica lacks from snapshots, resuming after failures. It only adds temporary files and committed bytes
@@ -40,13 +42,13 @@ final class SnapshotDownload {
         for (ReplicaMarker.FileState wanted : marker.files()) {
             ReplicaFile local = existing.get(wanted.id());
             boolean current = local != null && local.state().equals(wanted) && wanted.written() == wanted.immutable();
-            files.add(current ? local : fetch(wanted, local, source));
+            files.add(current ? Objects.requireNonNull(local) : fetch(wanted, local, source));
         }
         disk.syncDirectory();
         return files;
     }
 
-    private ReplicaFile fetch(ReplicaMarker.FileState wanted, ReplicaFile local, SnapshotSource source)
+    private ReplicaFile fetch(ReplicaMarker.FileState wanted, @Nullable ReplicaFile local, SnapshotSource source)
             throws IOException {
         String name = local == null ? wanted.pendingName() : local.storedName;
         long at = progress.getOrDefault(wanted.id(), local == null ? 0 : local.state().immutable());
