@@ -1,5 +1,7 @@
 package io.sluicemq.selector;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * A left-associative chain of operations of equal precedence, with Java's numeric promotion (§3.8.1.2). Evaluates to
  * null for a non-numeric operand or an integer division by zero.
@@ -9,20 +11,17 @@ package io.sluicemq.selector;
 record ArithmeticExpression(SelectorExpression[] operands, char[] operators) implements SelectorExpression {
 
     @Override
-    public Object evaluate(SelectorInput message) {
-        Object first = operands[0].evaluate(message);
-        if (!NumericTypes.isNumber(first)) {
+    public @Nullable Object evaluate(SelectorInput message) {
+        if (!(operands[0].evaluate(message) instanceof Number first) || !NumericTypes.isNumber(first)) {
             return null;
         }
         boolean exact = NumericTypes.isExact(first);
-        long longResult = ((Number) first).longValue();
-        double doubleResult = ((Number) first).doubleValue();
+        long longResult = first.longValue();
+        double doubleResult = first.doubleValue();
         for (int i = 0; i < operators.length; i++) {
-            Object operand = operands[i + 1].evaluate(message);
-            if (!NumericTypes.isNumber(operand)) {
+            if (!(operands[i + 1].evaluate(message) instanceof Number number) || !NumericTypes.isNumber(number)) {
                 return null;
             }
-            Number number = (Number) operand;
             if (exact && NumericTypes.isExact(number)) {
                 if ((operators[i] == '/' || operators[i] == '%') && number.longValue() == 0) {
                     return null;

@@ -1,6 +1,7 @@
 package io.sluicemq.selector;
 
 import io.sluicemq.selector.ComparisonExpression.Operator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * [NOT] BETWEEN (§3.8.1.2): {@code low <= v AND v <= high}, or {@code v < low OR v > high} if negated. Both forms are
@@ -10,7 +11,7 @@ record BetweenExpression(SelectorExpression operand, boolean negated, SelectorEx
         implements SelectorExpression {
 
     @Override
-    public Object evaluate(SelectorInput message) {
+    public @Nullable Object evaluate(SelectorInput message) {
         Object value = operand.evaluate(message);
         if (value == null) {
             return null;

@@ -1,5 +1,7 @@
 package io.sluicemq.selector;
 
+import org.jspecify.annotations.Nullable;
+
 /** One of the comparison operators of §3.8.1.2. */
 record ComparisonExpression(SelectorExpression left, Operator operator, SelectorExpression right)
         implements SelectorExpression {
@@ -46,7 +48,7 @@ record ComparisonExpression(SelectorExpression left, Operator operator, Selector
         }
 
         /** Returns null (unknown) if either operand is null. */
-        Boolean compare(Object left, Object right) {
+        @Nullable Boolean compare(@Nullable Object left, @Nullable Object right) {
             if (left == null || right == null) {
                 return null;
             }
@@ -62,7 +64,7 @@ record ComparisonExpression(SelectorExpression left, Operator operator, Selector
     }
 
     @Override
-    public Object evaluate(SelectorInput message) {
+    public @Nullable Object evaluate(SelectorInput message) {
         return operator.compare(left.evaluate(message), right.evaluate(message));
     }
 

@@ -1,5 +1,7 @@
 package io.sluicemq.selector;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * [NOT] LIKE (§3.8.1.2): unknown if the property is absent. A value that is not a string matches no pattern, as in
  * ActiveMQ, Artemis and Qpid Broker-J.
@@ -8,7 +10,7 @@ record LikeExpression(IdentifierExpression identifier, boolean negated, LikePatt
         implements SelectorExpression {
 
     @Override
-    public Object evaluate(SelectorInput message) {
+    public @Nullable Object evaluate(SelectorInput message) {
         Object value = identifier.evaluate(message);
         if (value == null) {
             return null;

@@ -3,6 +3,8 @@ package io.sluicemq.selector;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An immutable LIKE pattern: a sequence of segments separated by {@code %}. The first and last segments are anchored,
@@ -34,7 +36,7 @@ final class LikePattern {
      * @param escape the escape code point, or a negative number for none
      * @return null if the pattern ends with a dangling escape character
      */
-    static LikePattern of(String text, int escape) {
+    static @Nullable LikePattern of(String text, int escape) {
         int[] parts = new int[text.length()];
         int count = 0;
         for (int i = 0; i < text.length();) {
@@ -83,7 +85,7 @@ final class LikePattern {
 
         private final int[] parts;
         /** The Knuth-Morris-Pratt failure function; null if the segment contains a wildcard. */
-        private final int[] fallback;
+        private final int @Nullable [] fallback;
 
         Segment(int[] parts) {
             this.parts = parts;
@@ -97,7 +99,7 @@ final class LikePattern {
         private int advance(int matched, int character) {
             int length = matched;
             while (length > 0 && parts[length] != character) {
-                length = fallback[length - 1];
+                length = Objects.requireNonNull(fallback)[length - 1];
             }
             return parts[length] == character ? length + 1 : 0;
         }

@@ -1,6 +1,7 @@
 package io.sluicemq.selector;
 
 import io.sluicemq.api.message.MessageFilter;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Compiles message selectors (Jakarta Messaging §3.8.1, plus the {@code %} operator and {@code JMSExpiration}).
@@ -29,7 +30,7 @@ public final class SelectorCompiler {
      *
      * @throws InvalidSelectorException if the text is invalid or exceeds {@link #MAX_LENGTH} or {@link #MAX_DEPTH}
      */
-    public static MessageFilter parse(String text) throws InvalidSelectorException {
+    public static @Nullable MessageFilter parse(@Nullable String text) throws InvalidSelectorException {
         if (text == null || text.isBlank()) {
             return null;
         }

@@ -1,5 +1,7 @@
 package io.sluicemq.selector;
 
+import org.jspecify.annotations.Nullable;
+
 /** An immutable node of a selector's syntax tree. */
 sealed interface SelectorExpression permits
         LiteralExpression, IdentifierExpression, AndExpression, OrExpression, NotExpression, ComparisonExpression,
@@ -25,12 +27,12 @@ sealed interface SelectorExpression permits
     }
 
     /** Returns a String, Boolean, number, incomparable object, or null for SQL NULL (unknown). Never throws. */
-    Object evaluate(SelectorInput message);
+    @Nullable Object evaluate(SelectorInput message);
 
     Type type();
 
     /** Returns null (unknown) for a non-boolean value. */
-    static Boolean asBoolean(Object value) {
+    static @Nullable Boolean asBoolean(@Nullable Object value) {
         return value instanceof Boolean truth ? truth : null;
     }
 }

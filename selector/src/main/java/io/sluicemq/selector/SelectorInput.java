@@ -1,6 +1,7 @@
 package io.sluicemq.selector;
 
 import io.sluicemq.api.message.Message;
+import org.jspecify.annotations.Nullable;
 
 /** The message of one evaluation. Each property is decoded at most once, however often the selector names it. */
 final class SelectorInput {
@@ -18,7 +19,7 @@ final class SelectorInput {
     }
 
     /** Returns null if the message has no such property. */
-    Object value(String name, int index) {
+    @Nullable Object value(String name, int index) {
         if (index < cache.length && cache[index] != null) {
             return ABSENT.equals(cache[index]) ? null : cache[index];
         }

@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A recursive-descent selector parser with one token of lookahead:
@@ -44,12 +45,12 @@ final class SelectorParser {
     private final Map<String, IdentifierExpression> identifiers = new HashMap<>();
     private int cacheSize;
 
-    SelectorParser(String text) {
+    SelectorParser(String text) throws InvalidSelectorException {
         this.lexer = new SelectorLexer(text);
+        this.token = lexer.next();
     }
 
     SelectorExpression parse() throws InvalidSelectorException {
-        token = lexer.next();
         int begin = token.position();
         SelectorExpression selector = or();
         if (token.kind() != Kind.END) {
@@ -145,7 +146,7 @@ final class SelectorParser {
         return left;
     }
 
-    private Operator operator() {
+    private @Nullable Operator operator() {
         if (token.kind() == Kind.SYMBOL) {
             for (Operator operator : Operator.values()) {
                 if (operator.text.equals(token.text())) {

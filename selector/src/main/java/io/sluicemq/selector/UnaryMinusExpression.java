@@ -1,16 +1,16 @@
 package io.sluicemq.selector;
 
+import org.jspecify.annotations.Nullable;
+
 /** Arithmetic negation: null for a non-numeric operand. */
 record UnaryMinusExpression(SelectorExpression operand) implements SelectorExpression {
 
     @Override
-    public Object evaluate(SelectorInput message) {
-        Object value = operand.evaluate(message);
-        if (!NumericTypes.isNumber(value)) {
+    public @Nullable Object evaluate(SelectorInput message) {
+        if (!(operand.evaluate(message) instanceof Number number) || !NumericTypes.isNumber(number)) {
             return null;
         }
-        Number number = (Number) value;
-        if (NumericTypes.isExact(value)) {
+        if (NumericTypes.isExact(number)) {
             return -number.longValue();
         }
         return -number.doubleValue();
