@@ -1,26 +1,28 @@
 package io.sluicemq.security;
 
+import org.jspecify.annotations.Nullable;
+
 /** Thrown when a login fails. The message is intended for the log and contains no secrets. */
 final class AuthenticationException extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
 
-    private final String user;
+    private final @Nullable String user;
     private final boolean clientFault;
 
     /** {@code user} is the claimed name, or null if the peer sent none. */
-    AuthenticationException(String user, String reason) {
+    AuthenticationException(@Nullable String user, String reason) {
         this(user, reason, true);
     }
 
-    private AuthenticationException(String user, String reason, boolean clientFault) {
+    private AuthenticationException(@Nullable String user, String reason, boolean clientFault) {
         super(reason, null, false, false);
         this.user = user;
         this.clientFault = clientFault;
     }
 
     /** Rejects a login because of throttling or overload, regardless of its credentials. */
-    static AuthenticationException notEvaluated(String user, String reason) {
+    static AuthenticationException notEvaluated(@Nullable String user, String reason) {
         return new AuthenticationException(user, reason, false);
     }
 
@@ -33,7 +35,7 @@ final class AuthenticationException extends RuntimeException {
         return new AuthenticationException(null, reason);
     }
 
-    String user() {
+    @Nullable String user() {
         return user;
     }
 }

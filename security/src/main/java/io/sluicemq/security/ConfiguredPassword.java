@@ -6,6 +6,7 @@ import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
 import java.util.EnumMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A plaintext password from the configuration, kept as a salted digest so that it does not appear in heap dumps. A fast
@@ -36,7 +37,7 @@ final class ConfiguredPassword {
     private final Map<ScramHash, ScramKeys> scramKeys = new EnumMap<>(ScramHash.class);
 
     /** Derives SCRAM keys, which is too slow for an event loop. The name is null if SASLprep rejects it. */
-    ConfiguredPassword(String preparedName, String text) {
+    ConfiguredPassword(@Nullable String preparedName, String text) {
         RANDOM.nextBytes(salt);
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
         digest = digest(bytes, 0, bytes.length);
@@ -57,7 +58,7 @@ final class ConfiguredPassword {
     }
 
     /** Returns the SCRAM keys, or null if SASLprep rejected the name or the password. */
-    ScramKeys keys(ScramHash hash) {
+    @Nullable ScramKeys keys(ScramHash hash) {
         return scramKeys.get(hash);
     }
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.security.SecureRandom;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /** Generates fake SCRAM keys with a stable salt for unknown user names, to prevent user enumeration. Immutable. */
 final class DecoyScramKeyGenerator {
@@ -19,7 +20,7 @@ final class DecoyScramKeyGenerator {
      * @param secret the secret stored in the users file; null for a random one
      * @param slow whether real passwords use the full iteration count
      */
-    DecoyScramKeyGenerator(byte[] secret, boolean slow) {
+    DecoyScramKeyGenerator(byte @Nullable [] secret, boolean slow) {
         this.secret = secret == null ? newSecret() : secret.clone();
         this.slow = slow;
     }

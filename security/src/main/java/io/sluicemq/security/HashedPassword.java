@@ -4,6 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.Objects;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A password stored as SCRAM keys (RFC 5802, RFC 7677), which also verify PLAIN logins. Thread-safe.
@@ -22,13 +23,13 @@ public final class HashedPassword {
 
     private static final byte[] PROCESS_KEY = DecoyScramKeyGenerator.newSecret();
 
-    private final ScramKeys sha256;
-    private final ScramKeys sha512;
-    private final ImportedPasswordHash imported;
+    private final @Nullable ScramKeys sha256;
+    private final @Nullable ScramKeys sha512;
+    private final @Nullable ImportedPasswordHash imported;
     /** Derives the SCRAM keys of an imported password. */
-    private final Function<String, HashedPassword> rehash;
-    private volatile HashedPassword rehashed;
-    private volatile byte[] cachedMac;
+    private final @Nullable Function<String, HashedPassword> rehash;
+    private volatile @Nullable HashedPassword rehashed;
+    private volatile byte @Nullable [] cachedMac;
 
     private HashedPassword(ScramKeys sha256, ScramKeys sha512) {
         this.sha256 = sha256;
@@ -69,17 +70,18 @@ public final class HashedPassword {
     }
 
     /** Returns the input of {@link #imported}, or null if the password is stored as SCRAM keys. */
-    public String importedHash() {
+    public @Nullable String importedHash() {
         return imported == null ? null : imported.algorithm() + ":" + imported.base64();
     }
 
     /** Returns the algorithm, a colon and the hash, from which {@link #imported} restores this password. */
     public String exported() {
-        return imported != null ? importedHash() : SCRAM + ":" + sha256() + " " + sha512();
+        String hash = importedHash();
+        return hash != null ? hash : SCRAM + ":" + sha256() + " " + sha512();
     }
 
     /** Returns the replacement for an imported password that has been verified, otherwise null. */
-    public HashedPassword rehashed() {
+    public @Nullable HashedPassword rehashed() {
         return rehashed;
     }
 
@@ -130,15 +132,15 @@ public final class HashedPassword {
 
     /** Returns the SCRAM-SHA-256 keys in the format of the users file. */
     public String sha256() {
-        return sha256.text();
+        return Objects.requireNonNull(sha256).text();
     }
 
     /** Returns the SCRAM-SHA-512 keys in the format of the users file. */
     public String sha512() {
-        return sha512.text();
+        return Objects.requireNonNull(sha512).text();
     }
 
-    ScramKeys keys(ScramHash hash) {
+    @Nullable ScramKeys keys(ScramHash hash) {
         if (rehashed != null) {
             return rehashed.keys(hash); // a configured hash is never replaced
         }
@@ -159,11 +161,11 @@ public final class HashedPassword {
      *
      * @param prepared the password after SASLprep; null, which never matches, if SASLprep rejected it
      */
-    boolean matches(byte[] password, String prepared) {
+    boolean matches(byte[] password, @Nullable String prepared) {
         if (imported != null) {
-            return matchesImported(password, prepared);
+            return matchesImported(imported, password, prepared);
         }
-        ScramKeys keys = keys(VERIFICATION_HASH);
+        ScramKeys keys = Objects.requireNonNull(keys(VERIFICATION_HASH));
         // Hash even an invalid password, so that timing reveals nothing.
         boolean valid = keys.matches(VERIFICATION_HASH, prepared == null ? "\0" : prepared) && prepared != null;
         if (valid) {
@@ -172,7 +174,7 @@ public final class HashedPassword {
         return valid;
     }
 
-    private boolean matchesImported(byte[] password, String prepared) {
+    private boolean matchesImported(ImportedPasswordHash imported, byte[] password, @Nullable String prepared) {
         if (!imported.matches(password)) {
             verifyDecoy(new DecoyScramKeyGenerator(null, true), "imported"); // fail as slowly as for any other user
             return false;
@@ -180,7 +182,7 @@ public final class HashedPassword {
         byte[] mac = ScramHash.SHA_256.hmac(PROCESS_KEY, password);
         // SCRAM cannot represent a password that SASLprep rejects, so that one keeps its imported hash.
         if (prepared != null && rehashed == null) {
-            HashedPassword replacement = rehash.apply(prepared);
+            HashedPassword replacement = Objects.requireNonNull(rehash).apply(prepared);
             replacement.cachedMac = mac;
             rehashed = replacement;
         }
@@ -194,7 +196,7 @@ public final class HashedPassword {
     }
 
     @Override
-    public boolean equals(Object other) {
+    public boolean equals(@Nullable Object other) {
         return other instanceof HashedPassword password && Objects.equals(sha256, password.sha256)
                 && Objects.equals(sha512, password.sha512) && Objects.equals(imported, password.imported);
     }

@@ -8,6 +8,7 @@ import java.net.InetAddress;
 import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLongArray;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Slows down password guessing by tracking recent login failures. Lock-free.
@@ -63,7 +64,7 @@ final class LoginThrottle {
     }
 
     /** Records a failure. {@code user} is null if the peer sent no name. */
-    void onFailure(Peer peer, String user, long nowNanos) {
+    void onFailure(Peer peer, @Nullable String user, long nowNanos) {
         add(sources, hash("source\0" + source(peer)), leakNanos, nowNanos);
         if (user != null) {
             add(names, hash("name\0" + user), leakNanos / 10, nowNanos);

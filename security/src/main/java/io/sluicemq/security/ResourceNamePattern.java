@@ -6,6 +6,7 @@ import io.sluicemq.base.RegexComplexity;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An immutable pattern for the queue and exchange names that a permission covers. It has one of two forms:
@@ -33,18 +34,18 @@ public final class ResourceNamePattern {
     private static final String ANY_WORDS = "#";
 
     private final String text;
-    /** Null for a regular expression. */
+    /** Empty for a regular expression. */
     private final String[] words;
     /** Null for a wildcard pattern. */
-    private final Pattern regex;
+    private final @Nullable Pattern regex;
     private final boolean matchesAll;
 
-    private ResourceNamePattern(String text, String[] words, Pattern regex) {
+    private ResourceNamePattern(String text, String[] words, @Nullable Pattern regex) {
         this.text = text;
         this.words = words;
         this.regex = regex;
         this.matchesAll =
-                words == null ? isMatchAll(regex.pattern()) : Arrays.equals(words, new String[] {ANY_WORDS});
+                regex != null ? isMatchAll(regex.pattern()) : Arrays.equals(words, new String[] {ANY_WORDS});
     }
 
     private static boolean isMatchAll(String regex) {
@@ -59,7 +60,7 @@ public final class ResourceNamePattern {
         }
         if (text.startsWith(REGEX)) {
             try {
-                return new ResourceNamePattern(text, null, compile(text));
+                return new ResourceNamePattern(text, new String[0], compile(text));
             } catch (PatternSyntaxException e) {
                 throw new IllegalArgumentException("'" + text + "' is not a valid RE2 regular expression (lookaround"
                         + " and backreferences are unsupported): " + e.getDescription(), e);
@@ -86,7 +87,7 @@ public final class ResourceNamePattern {
         throw new IllegalArgumentException("'" + text + "' is too complex: use smaller repetition counts");
     }
 
-    private static String validateWord(String word, String previous) {
+    private static @Nullable String validateWord(String word, String previous) {
         if (word.isEmpty()) {
             return "has an empty word: expected dot-separated words, such as orders.*";
         }

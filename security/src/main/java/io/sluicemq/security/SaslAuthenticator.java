@@ -23,6 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -152,7 +153,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     }
 
     /** Ignores the trace information in the response (RFC 4505 §2). */
-    private static AuthenticationResult anonymous(byte[] response) {
+    private static AuthenticationResult anonymous(byte @Nullable [] response) {
         return response == null ? SaslMechanism.emptyChallenge() : AuthenticationResult.success(ANONYMOUS_USER);
     }
 
@@ -324,7 +325,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         }
 
         @Override
-        public void respond(byte[] response, Callback<SaslStep> callback) {
+        public void respond(byte @Nullable [] response, Callback<SaslStep> callback) {
             if (finished || inProgress) {
                 throw new IllegalStateException(
                         finished
@@ -363,7 +364,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             refuse(failure, name, peer, loop, callback);
         }
 
-        private AuthenticationResult evaluate(byte[] response) {
+        private AuthenticationResult evaluate(byte @Nullable [] response) {
             responses++;
             bytes += response == null ? 0 : response.length;
             if (responses > MAX_RESPONSES || bytes > MAX_RESPONSE_BYTES) {

@@ -8,6 +8,8 @@ import io.sluicemq.base.Loop;
 import java.nio.charset.StandardCharsets;
 import java.security.SecureRandom;
 import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** Logs this broker in to others: SCRAM or PLAIN with a password, otherwise EXTERNAL or ANONYMOUS. Thread-safe. */
 public final class SaslClients implements SaslClientExchange.Factory, AutoCloseable {
@@ -18,7 +20,7 @@ public final class SaslClients implements SaslClientExchange.Factory, AutoClosea
     private final SaltedPasswordCache passwords = new SaltedPasswordCache(new PasswordHashExecutor());
 
     @Override
-    public SaslClientExchange begin(BridgePeerConfig peer, List<String> offered, Loop loop) {
+    public @Nullable SaslClientExchange begin(BridgePeerConfig peer, List<String> offered, Loop loop) {
         if (peer.user() == null) {
             if (peer.tls().key() != null && offered.contains("EXTERNAL")) {
                 return new SingleResponse("EXTERNAL", "");
@@ -26,7 +28,7 @@ public final class SaslClients implements SaslClientExchange.Factory, AutoClosea
             return offered.contains("ANONYMOUS") ? new SingleResponse("ANONYMOUS", "") : null;
         }
         String user = SaslPrep.prepare(peer.user());
-        String password = SaslPrep.prepare(peer.password());
+        String password = SaslPrep.prepare(Objects.requireNonNull(peer.password()));
         for (ScramHash hash : ScramHash.values()) {
             if (user != null && password != null && offered.contains(hash.mechanism())) {
                 byte[] nonce = new byte[NONCE_BYTES];
@@ -62,7 +64,7 @@ public final class SaslClients implements SaslClientExchange.Factory, AutoClosea
         }
 
         @Override
-        public boolean verifySuccess(byte[] additionalData) {
+        public boolean verifySuccess(byte @Nullable [] additionalData) {
             return true;
         }
 

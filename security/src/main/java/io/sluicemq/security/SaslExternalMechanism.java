@@ -4,10 +4,12 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.base.SnapshotRef;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import javax.naming.InvalidNameException;
 import javax.naming.ldap.LdapName;
 import javax.naming.ldap.Rdn;
 import javax.security.auth.x500.X500Principal;
+import org.jspecify.annotations.Nullable;
 
 /**
  * SASL EXTERNAL (RFC 4422 appendix A). The user name is the common name (CN) of the verified TLS client certificate,
@@ -25,11 +27,11 @@ final class SaslExternalMechanism implements SaslMechanism {
     }
 
     @Override
-    public AuthenticationResult evaluate(byte[] response) {
+    public AuthenticationResult evaluate(byte @Nullable [] response) {
         if (response == null) {
             return SaslMechanism.emptyChallenge();
         }
-        String name = commonName(peer.certificate());
+        String name = commonName(Objects.requireNonNull(peer.certificate()));
         String authzid = Credentials.text(response, 0, response.length);
         if (!authzid.isEmpty() && !authzid.equals(name)) {
             throw new AuthenticationException(name, "authorization identity differs from the user name");

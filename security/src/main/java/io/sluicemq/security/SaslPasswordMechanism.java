@@ -2,7 +2,9 @@ package io.sluicemq.security;
 
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.base.SnapshotRef;
+import java.util.Objects;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * SASL PLAIN (RFC 4616) and AMQPLAIN: a single response with a name and password. An empty initial response is treated
@@ -22,11 +24,11 @@ final class SaslPasswordMechanism implements SaslMechanism {
     }
 
     @Override
-    public AuthenticationResult evaluate(byte[] response) {
+    public AuthenticationResult evaluate(byte @Nullable [] response) {
         if (!challenged && (response == null || response.length == 0)) {
             challenged = true;
             return SaslMechanism.emptyChallenge();
         }
-        return users.get().authenticate(reader.apply(response), peer);
+        return users.get().authenticate(reader.apply(Objects.requireNonNull(response)), peer);
     }
 }

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.ongres.saslprep.SASLprep;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Normalizes user names and passwords with SASLprep (RFC 4013). Code points unassigned in Unicode 3.2 are allowed in
@@ -17,7 +18,7 @@ final class SaslPrep {
     private SaslPrep() {}
 
     /** Returns the normalized text, or null if it contains prohibited characters or becomes empty. */
-    static String prepare(String text) {
+    static @Nullable String prepare(String text) {
         try {
             String prepared = PROFILE.prepareQuery(text);
             return prepared.isEmpty() ? null : prepared;
@@ -27,7 +28,7 @@ final class SaslPrep {
     }
 
     /** Decodes and normalizes UTF-8 bytes; returns null if either step fails. */
-    static String prepareUtf8(byte[] bytes) {
+    static @Nullable String prepareUtf8(byte[] bytes) {
         try {
             return prepare(UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString());
         } catch (CharacterCodingException e) {

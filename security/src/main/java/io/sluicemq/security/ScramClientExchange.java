@@ -12,6 +12,7 @@ import java.security.MessageDigest;
 import java.util.Base64;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /** The client side of SASL SCRAM (RFC 5802), without channel binding. */
 final class ScramClientExchange implements SaslClientExchange {
@@ -29,7 +30,7 @@ final class ScramClientExchange implements SaslClientExchange {
     private boolean verified;
 
     /** Null until the proof has been computed. */
-    private byte[] expectedVerifier;
+    private byte @Nullable [] expectedVerifier;
 
     /** The user name and the password must have passed SASLprep. */
     ScramClientExchange(
@@ -105,7 +106,7 @@ final class ScramClientExchange implements SaslClientExchange {
     }
 
     @Override
-    public boolean verifySuccess(byte[] additionalData) {
+    public boolean verifySuccess(byte @Nullable [] additionalData) {
         if (verified || additionalData == null) {
             return verified;
         }

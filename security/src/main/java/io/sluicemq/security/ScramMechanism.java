@@ -5,6 +5,8 @@ import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.base.SnapshotRef;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * SASL SCRAM (RFC 5802) without channel binding. Keys are precomputed, so a login costs the broker only a few hashes.
@@ -20,13 +22,13 @@ final class ScramMechanism implements SaslMechanism {
     private final Peer peer;
     private boolean challenged;
 
-    private ScramMessageParser.ClientFirst first;
+    private ScramMessageParser.@Nullable ClientFirst first;
     /** Null if the claimed user does not exist or has no SCRAM keys. */
-    private User user;
+    private @Nullable User user;
 
-    private ScramKeys keys;
-    private String nonce;
-    private String serverFirst;
+    private @Nullable ScramKeys keys;
+    private String nonce = "";
+    private String serverFirst = "";
 
     ScramMechanism(ScramHash hash, SnapshotRef<UserAccountsSnapshot> users, Peer peer) {
         this.hash = hash;
@@ -35,15 +37,16 @@ final class ScramMechanism implements SaslMechanism {
     }
 
     @Override
-    public AuthenticationResult evaluate(byte[] response) {
+    public AuthenticationResult evaluate(byte @Nullable [] response) {
         if (first != null) {
-            return finish(ScramMessageParser.ClientFinal.read(response));
+            return finish(first, Objects.requireNonNull(keys),
+                    ScramMessageParser.ClientFinal.read(Objects.requireNonNull(response)));
         }
         if (!challenged && (response == null || response.length == 0)) {
             challenged = true;
             return SaslMechanism.emptyChallenge();
         }
-        return begin(ScramMessageParser.ClientFirst.read(response));
+        return begin(ScramMessageParser.ClientFirst.read(Objects.requireNonNull(response)));
     }
 
     private AuthenticationResult begin(ScramMessageParser.ClientFirst message) {
@@ -64,7 +67,8 @@ final class ScramMechanism implements SaslMechanism {
         return AuthenticationResult.immediate(new SaslStep.Challenge(ScramMessageParser.bytes(serverFirst)));
     }
 
-    private AuthenticationResult finish(ScramMessageParser.ClientFinal message) {
+    private AuthenticationResult finish(ScramMessageParser.ClientFirst first, ScramKeys keys,
+            ScramMessageParser.ClientFinal message) {
         if (!MessageDigest.isEqual(message.channelBinding(), ScramMessageParser.bytes(first.gs2Header()))) {
             throw new AuthenticationException(first.name(), "SCRAM channel binding mismatch");
         }
@@ -72,7 +76,7 @@ final class ScramMechanism implements SaslMechanism {
             throw new AuthenticationException(first.name(), "SCRAM nonce mismatch");
         }
         byte[] authMessage = ScramMessageParser.bytes(first.bare() + "," + serverFirst + "," + message.withoutProof());
-        boolean verified = verifyProof(message.proof(), hash.hmac(keys.storedKey(), authMessage));
+        boolean verified = verifyProof(keys, message.proof(), hash.hmac(keys.storedKey(), authMessage));
         if (user == null) {
             throw new AuthenticationException(first.name(),
                     "unknown user, imported hash (use PLAIN) or password invalid for SASLprep");
@@ -86,7 +90,7 @@ final class ScramMechanism implements SaslMechanism {
     }
 
     /** Recovers the client key from the proof and checks it against the stored key (RFC 5802 §3). */
-    private boolean verifyProof(byte[] proof, byte[] signature) {
+    private boolean verifyProof(ScramKeys keys, byte[] proof, byte[] signature) {
         if (proof.length != hash.bytes()) {
             return false;
         }

@@ -7,16 +7,17 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.base.SnapshotRef;
+import org.jspecify.annotations.Nullable;
 
 /** A user account. Immutable except for its live permissions and quotas. No method reveals the password. */
 public final class User {
 
     private final String name;
-    private final String preparedName;
+    private final @Nullable String preparedName;
     /** Null unless the configuration file sets a password. */
-    private final ConfiguredPassword password;
+    private final @Nullable ConfiguredPassword password;
     /** Null unless the users file has a password hash. */
-    private final HashedPassword stored;
+    private final @Nullable HashedPassword stored;
     private final boolean loopbackOnly;
     private final UserAccess access;
     /** The permissions seen by open sessions; carried over on reload. */
@@ -26,7 +27,7 @@ public final class User {
     private final UserLimits limits;
 
     private User(
-            String name, ConfiguredPassword password, HashedPassword stored, boolean loopbackOnly,
+            String name, @Nullable ConfiguredPassword password, @Nullable HashedPassword stored, boolean loopbackOnly,
             UserAccess access, SnapshotRef<UserAccess> accessRef, ResourceQuotas quotas, UserLimits limits) {
         this.quotas = quotas;
         this.limits = limits;
@@ -110,21 +111,21 @@ public final class User {
         return access;
     }
 
-    ConfiguredPassword password() {
+    @Nullable ConfiguredPassword password() {
         return password;
     }
 
-    HashedPassword storedPassword() {
+    @Nullable HashedPassword storedPassword() {
         return stored;
     }
 
     /** Returns the name after SASLprep, or null if SASLprep rejects it. */
-    String preparedName() {
+    @Nullable String preparedName() {
         return preparedName;
     }
 
     /** Returns null if the user cannot log in with SCRAM. */
-    ScramKeys scramKeys(ScramHash hash) {
+    @Nullable ScramKeys scramKeys(ScramHash hash) {
         return stored != null ? stored.keys(hash) : password == null ? null : password.keys(hash);
     }
 

@@ -6,6 +6,7 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** An immutable snapshot of all user accounts. */
 public final class UserAccountsSnapshot {
@@ -32,7 +33,7 @@ public final class UserAccountsSnapshot {
     }
 
     /** Like {@link #of(Collection)}, with the users file's secret for decoy keys, or null if there is no file. */
-    public static UserAccountsSnapshot of(Collection<User> users, byte[] decoySecret) {
+    public static UserAccountsSnapshot of(Collection<User> users, byte @Nullable [] decoySecret) {
         Map<String, User> byName = new HashMap<>();
         Map<String, User> byPreparedName = new HashMap<>();
         for (User user : users) {
@@ -83,12 +84,12 @@ public final class UserAccountsSnapshot {
     }
 
     /** Returns the user, or null. */
-    public User find(String name) {
+    public @Nullable User find(String name) {
         return byName.get(name);
     }
 
     /** Returns the user with this name after SASLprep, or null. */
-    User findPrepared(String preparedName) {
+    @Nullable User findPrepared(String preparedName) {
         return byPreparedName.get(preparedName);
     }
 

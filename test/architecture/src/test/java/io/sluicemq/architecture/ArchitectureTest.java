@@ -128,7 +128,7 @@ class ArchitectureTest {
     @Test
     void shouldNullMarkEveryPackage() {
         ArchitectureRules.nullMarkedOutside(
-                "io.sluicemq.broker..", "io.sluicemq.security..",
+                "io.sluicemq.broker..",
                 "io.sluicemq.transport..", "io.sluicemq.protocol.amqp091..", "io.sluicemq.protocol.amqp10..",
                 "io.sluicemq.management..", "io.sluicemq.server..", "io.sluicemq.junit..", "io.sluicemq.cli..",
                 "io.sluicemq.dist..", "io.sluicemq.bridge..", "io.sluicemq.bench..", "io.sluicemq.importer..").check(ProductionCode.CLASSES);
