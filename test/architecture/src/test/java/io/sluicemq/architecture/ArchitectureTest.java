@@ -130,7 +130,7 @@ class ArchitectureTest {
         ArchitectureRules.nullMarkedOutside(
                 "io.sluicemq.broker..",
                 "io.sluicemq.transport..", "io.sluicemq.protocol.amqp091..", "io.sluicemq.protocol.amqp10..",
-                "io.sluicemq.management..", "io.sluicemq.server..", "io.sluicemq.junit..", "io.sluicemq.cli..",
+                "io.sluicemq.management..", "io.sluicemq.server..", "io.sluicemq.cli..",
                 "io.sluicemq.dist..", "io.sluicemq.bridge..", "io.sluicemq.bench..", "io.sluicemq.importer..").check(ProductionCode.CLASSES);
     }
 

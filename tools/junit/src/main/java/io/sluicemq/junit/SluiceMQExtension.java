@@ -6,6 +6,7 @@ import java.net.URI;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.AfterTestExecutionCallback;
@@ -49,7 +50,7 @@ public final class SluiceMQExtension
 
     private final Consumer<SluiceMQBuilder> options;
     private final Set<String> activeContexts = new HashSet<>();
-    private SluiceMQ broker;
+    private @Nullable SluiceMQ broker;
 
     /** Uses the default options; for {@code @ExtendWith}. */
     public SluiceMQExtension() {
@@ -114,7 +115,7 @@ public final class SluiceMQExtension
 
     private synchronized void leave(ExtensionContext context) {
         if (activeContexts.remove(context.getUniqueId()) && activeContexts.isEmpty()) {
-            SluiceMQ last = broker;
+            SluiceMQ last = broker();
             broker = null;
             last.stop();
         }

@@ -1,2 +1,5 @@
 /** JUnit support for application tests: {@link io.sluicemq.junit.SluiceMQExtension}. */
+@NullMarked
 package io.sluicemq.junit;
+
+import org.jspecify.annotations.NullMarked;
