@@ -11,7 +11,7 @@ import javax.management.NotificationEmitter;
  * pauses take more than 1% of the time, but shrinks it only in a marking cycle, which a mostly empty heap never starts.
  * This class starts such a cycle. Its state is confined to the JVM's notification thread.
  */
-final class HeapTrimmer {
+public final class HeapTrimmer {
 
     /** Set by {@code bin/sluicemq} together with the JVM options that this class depends on. */
     private static final String ENABLED_PROPERTY = "sluicemq.trimHeap";
@@ -34,7 +34,8 @@ final class HeapTrimmer {
 
     private HeapTrimmer() {}
 
-    static void install() {
+    /** Does nothing unless the JVM was started with the heap options of {@code bin/sluicemq}. */
+    public static void install() {
         if (!Boolean.getBoolean(ENABLED_PROPERTY)) {
             return;
         }

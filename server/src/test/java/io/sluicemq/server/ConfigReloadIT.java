@@ -14,6 +14,7 @@ import io.sluicemq.management.AdminRequestFailedException;
 import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.LogCapture;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -232,18 +233,18 @@ class ConfigReloadIT {
     @Test
     void shouldReloadOnSighup() throws Exception {
         Path file = Files.writeString(dir.resolve("a.yaml"), "io-threads: 1\n");
-        try (JavaProcess process = JavaProcess.start(dir, ServeMain.class, "port=0", "config=" + file)) {
+        try (ChildJvm process = ChildJvm.start(dir, ServeMain.class, "port=0", "config=" + file)) {
             assertThat(process.nextLine()).startsWith("SluiceMQ ready");
             Files.writeString(file, "io-threads: none\n");
 
-            assertThat(new ProcessBuilder("kill", "-HUP", Long.toString(process.pid())).start().waitFor()).isZero();
+            process.signal("HUP");
             // The file is invalid, so the error is logged. The log is complete once the process exits.
             String problem = file + ":1:13: io-threads is 'none'";
-            process.awaitErr(problem);
+            await().atMost(Duration.ofSeconds(60)).until(() -> process.log().contains(problem));
 
             process.terminate();
             assertThat(process.exitCode()).isZero();
-            assertThat(process.err()).contains("Configuration is invalid; reload applied no changes:");
+            assertThat(process.log()).contains("Configuration is invalid; reload applied no changes:");
         }
     }
 

@@ -12,6 +12,7 @@ import io.sluicemq.store.JournalReplayVisitor;
 import io.sluicemq.store.JournalState;
 import io.sluicemq.store.ThreadWorkerScheduler;
 import io.sluicemq.store.disk.FileSystemDisk;
+import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.ManualLoop;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.io.IOException;
@@ -117,7 +118,7 @@ class DataDirectoryInspectorIT {
 
     @Test
     void shouldRejectDirectoryLockedByAnotherProcess() throws Exception {
-        try (JavaProcess broker = JavaProcess.start(temp, DataDirectoryLockProcess.class, data.toString())) {
+        try (ChildJvm broker = ChildJvm.start(temp, DataDirectoryLockProcess.class, data.toString())) {
             assertThat(broker.nextLine()).isEqualTo("open " + data);
 
             assertThat(verify(data)).isEqualTo(2);

@@ -8,6 +8,7 @@ import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.LimitConfigKeys;
 import io.sluicemq.server.config.ServerConfig;
+import io.sluicemq.testkit.ChildJvm;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.net.InetAddress;
@@ -35,7 +36,7 @@ class StandaloneServerIT {
 
     @Test
     void shouldServeUntilTerminated() throws Exception {
-        try (JavaProcess process = JavaProcess.start(dir, ServeMain.class, "port=0")) {
+        try (ChildJvm process = ChildJvm.start(dir, ServeMain.class, "port=0")) {
             String line = process.nextLine();
             assertThat(line).matches(READY);
             Matcher ready = READY.matcher(line);
@@ -61,7 +62,7 @@ class StandaloneServerIT {
 
     @Test
     void shouldStopInTimeWithUnresponsivePeer() throws Exception {
-        try (JavaProcess process = JavaProcess.start(dir, ServeMain.class, "port=0")) {
+        try (ChildJvm process = ChildJvm.start(dir, ServeMain.class, "port=0")) {
             Matcher ready = READY.matcher(process.nextLine());
             assertThat(ready.matches()).isTrue();
             int port = Integer.parseInt(ready.group(2).substring(ready.group(2).lastIndexOf(':') + 1));
@@ -80,11 +81,11 @@ class StandaloneServerIT {
     @Test
     void shouldExitWithOneLineIfPortIsInUse() throws Exception {
         try (ServerSocket other = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-                JavaProcess process =
-                        JavaProcess.start(dir, ServeMain.class, "host=127.0.0.1", "port=" + other.getLocalPort())) {
+                ChildJvm process =
+                        ChildJvm.start(dir, ServeMain.class, "host=127.0.0.1", "port=" + other.getLocalPort())) {
 
             assertThat(process.exitCode()).isEqualTo(1);
-            assertThat(process.err().lines())
+            assertThat(process.log().lines())
                     .singleElement()
                     .asString()
                     .startsWith(
@@ -105,20 +106,20 @@ class StandaloneServerIT {
     @Test
     @Tag("extended")
     void shouldExitWithFailureAfterUnexpectedException() throws Exception {
-        try (JavaProcess process = JavaProcess.start(dir, CrashingMain.class)) {
+        try (ChildJvm process = ChildJvm.start(dir, CrashingMain.class)) {
             assertThat(process.exitCode()).isEqualTo(1);
-            assertThat(process.err()).contains("NullPointerException");
+            assertThat(process.log()).contains("NullPointerException");
         }
     }
 
     @Test
     void shouldExitWithOneLineIfDataDirectoryIsInUse() throws Exception {
-        try (JavaProcess first = JavaProcess.start(dir, ServeMain.class, "port=0", "data=d")) {
+        try (ChildJvm first = ChildJvm.start(dir, ServeMain.class, "port=0", "data=d")) {
             assertThat(first.nextLine()).endsWith("(data in ./d)");
 
-            try (JavaProcess second = JavaProcess.start(dir, ServeMain.class, "port=0", "data=d")) {
+            try (ChildJvm second = ChildJvm.start(dir, ServeMain.class, "port=0", "data=d")) {
                 assertThat(second.exitCode()).isEqualTo(1);
-                assertThat(second.err())
+                assertThat(second.log())
                         .isEqualToIgnoringNewLines("sluicemq: data directory d is in use by process "
                                 + first.pid() + " (choose another with --data)");
             }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
-import io.sluicemq.server.JavaProcess;
+import io.sluicemq.testkit.ChildJvm;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
@@ -157,7 +157,7 @@ class DataDirectoryIT {
 
     @Test
     void shouldLockAcrossProcesses() throws Exception {
-        try (JavaProcess other = JavaProcess.start(temp, DataDirectoryLockProcess.class, temp.toString())) {
+        try (ChildJvm other = ChildJvm.start(temp, DataDirectoryLockProcess.class, temp.toString())) {
             assertThat(other.nextLine()).isEqualTo("open " + temp);
 
             assertThatThrownBy(() -> DataDirectory.open(temp))
@@ -165,7 +165,6 @@ class DataDirectoryIT {
                     .hasMessage("data directory " + temp + " is in use by process " + other.pid());
 
             other.kill();
-            other.exitCode();
             // The lock file of a killed process is not a lock.
             DataDirectory.open(temp).close();
         }
@@ -179,10 +178,10 @@ class DataDirectoryIT {
 
         try (DataDirectoryReadLock reading = DataDirectoryReadLock.open(temp)) {
             assertThat(reading.path()).isEqualTo(temp);
-            try (JavaProcess other = JavaProcess.start(temp, DataDirectoryLockProcess.class, temp.toString())) {
+            try (ChildJvm other = ChildJvm.start(temp, DataDirectoryLockProcess.class, temp.toString())) {
                 assertThat(other.exitCode()).isEqualTo(1);
                 // The message must not name the stale process id in the lock file.
-                assertThat(other.err()).contains("data directory " + temp + " is in use by another process");
+                assertThat(other.log()).contains("data directory " + temp + " is in use by another process");
             }
             assertThatThrownBy(() -> DataDirectory.open(temp))
                     .hasMessageContaining("is already in use by this process");
@@ -197,9 +196,9 @@ class DataDirectoryIT {
         try (DataDirectory dir = DataDirectory.open(temp)) {
             assertThatThrownBy(() -> DataDirectory.open(temp)).isInstanceOf(DataDirectoryException.class);
 
-            try (JavaProcess other = JavaProcess.start(temp, DataDirectoryLockProcess.class, temp.toString())) {
+            try (ChildJvm other = ChildJvm.start(temp, DataDirectoryLockProcess.class, temp.toString())) {
                 assertThat(other.exitCode()).isEqualTo(1);
-                assertThat(other.err())
+                assertThat(other.log())
                         .contains("data directory " + dir.path() + " is in use by process "
                                 + ProcessHandle.current().pid());
             }

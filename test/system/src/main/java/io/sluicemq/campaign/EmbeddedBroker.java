@@ -6,14 +6,13 @@ import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;
 import io.sluicemq.server.config.StorageConfigKeys;
+import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Comparator;
 import java.util.List;
 import java.util.function.UnaryOperator;
-import java.util.stream.Stream;
 
 /** A SluiceMQ in this JVM, with a free port, a temporary data directory and a captured log. */
 public final class EmbeddedBroker implements BrokerUnderTest {
@@ -100,18 +99,9 @@ public final class EmbeddedBroker implements BrokerUnderTest {
         broker.close();
         log.close();
         try {
-            delete(data);
+            FileTrees.delete(data);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
-        }
-    }
-
-    /** Deletes a directory recursively. */
-    public static void delete(Path dir) throws IOException {
-        try (Stream<Path> files = Files.walk(dir)) {
-            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(file);
-            }
         }
     }
 

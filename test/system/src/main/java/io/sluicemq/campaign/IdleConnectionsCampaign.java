@@ -2,8 +2,10 @@ package io.sluicemq.campaign;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.impl.Frame;
+import io.sluicemq.process.BrokerProcess;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.net.URI;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -55,17 +57,18 @@ public final class IdleConnectionsCampaign implements Callable<Integer> {
     }
 
     @Override
-    public Integer call() throws IOException {
-        try (HeapMeasuredBroker process = HeapMeasuredBroker.start()) {
-            long before = process.heapBytes();
+    public Integer call() throws IOException, InterruptedException {
+        try (BrokerProcess process = BrokerProcess.probed(1024).start()) {
+            BrokerUnderTest broker = ExternalBroker.at(URI.create("amqp://127.0.0.1:" + process.port()));
+            long before = process.liveHeapBytes();
             List<RawAmqp091Client> peers = new ArrayList<>();
             try {
                 for (int i = 0; i < connections; i++) {
-                    peers.add(open(process.broker()));
+                    peers.add(open(broker));
                 }
-                long idle = process.heapBytes();
+                long idle = process.liveHeapBytes();
                 long[] micros = exchangeMessages(peers);
-                long after = process.heapBytes();
+                long after = process.liveHeapBytes();
                 return report(before, idle, after, micros);
             } finally {
                 for (RawAmqp091Client peer : peers) {

@@ -1,5 +1,6 @@
 package io.sluicemq.crash;
 
+import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -49,7 +50,7 @@ public final class BackupCampaign implements Callable<Integer> {
             return 1;
         }
         out.println("Every backup started and held every confirmed, unconsumed message.");
-        CrashCampaign.delete(dir);
+        FileTrees.delete(dir);
         return 0;
     }
 
@@ -146,7 +147,7 @@ public final class BackupCampaign implements Callable<Integer> {
         }
         findings.count("backups");
         if (findings.faultCount() == 0) {
-            CrashCampaign.delete(target);
+            FileTrees.delete(target);
         }
     }
 }

@@ -2,15 +2,14 @@ package io.sluicemq.crash;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
+import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.testkit.FileTrees;
+import io.sluicemq.testkit.TcpProxy;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.PrintStream;
-import java.net.URLConnection;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Base64;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
@@ -79,8 +78,6 @@ public final class BridgeCrashCampaign implements Callable<Integer> {
     }
 
     public static void main(String[] arguments) {
-        Runtime.getRuntime().addShutdownHook(
-                new Thread(() -> ProcessHandle.current().children().forEach(ProcessHandle::destroyForcibly)));
         System.exit(new CommandLine(new BridgeCrashCampaign(System.out)).execute(arguments));
     }
 
@@ -88,10 +85,11 @@ public final class BridgeCrashCampaign implements Callable<Integer> {
     public Integer call() throws Exception {
         Path dir = Files.createTempDirectory("sluicemq-link-crash-");
         out.println("Running in " + dir + "; to repeat: test/run link-crash --rounds " + rounds + " --seed " + seed);
-        try (LinkFaultProxy proxy = new LinkFaultProxy(report);
+        try (TcpProxy proxy = TcpProxy.to(0);
                 Node a = new Node(dir.resolve("a"), COMMON_CONFIG + links(proxy.port()));
                 Node b = new Node(dir.resolve("b"), COMMON_CONFIG)) {
             run(proxy, a, b, new Random(seed));
+            report.count("link writes lost or delayed", proxy.withheldWrites());
         }
         report.print(out);
         if (report.faultCount() > 0) {
@@ -99,7 +97,7 @@ public final class BridgeCrashCampaign implements Callable<Integer> {
             return 1;
         }
         out.println(rounds + " rounds: 0 lost, 0 duplicated.");
-        CrashCampaign.delete(dir);
+        FileTrees.delete(dir);
         return 0;
     }
 
@@ -108,7 +106,7 @@ public final class BridgeCrashCampaign implements Callable<Integer> {
                 + "'], user: guest, password: guest, max-retry-interval: 100ms, " + entryKeys);
     }
 
-    private void run(LinkFaultProxy proxy, Node a, Node b, Random random) throws Exception {
+    private void run(TcpProxy proxy, Node a, Node b, Random random) throws Exception {
         a.declareQueues();
         b.declareQueues();
         proxy.forwardTo(b.port());
@@ -145,14 +143,14 @@ public final class BridgeCrashCampaign implements Callable<Integer> {
         }
     }
 
-    private void inject(Failure failure, LinkFaultProxy proxy, Node a, Node b, Random random) throws Exception {
+    private void inject(Failure failure, TcpProxy proxy, Node a, Node b, Random random) throws Exception {
         report.count("rounds with " + failure);
         // Stalling one direction loses the transfers of some links and the acknowledgements of the others.
         int stall = random.nextInt(3);
         proxy.stall(stall == 1 || failure == Failure.HALF_OPEN, stall == 2);
         Thread.sleep(random.nextInt(60));
         if (failure == Failure.HALF_OPEN) {
-            Runnable deliverLate = proxy.cutInitiator();
+            Runnable deliverLate = proxy.disconnectClients();
             Thread.sleep(100L + random.nextInt(200));
             deliverLate.run();
             return;
@@ -164,13 +162,13 @@ public final class BridgeCrashCampaign implements Callable<Integer> {
         if (failure == Failure.KILL_B || failure == Failure.KILL_BOTH) {
             b.process.kill();
         }
-        proxy.cut();
+        proxy.disconnect();
         // The local consumers now get any in-doubt message that is wrongly made ready.
         Thread.sleep(random.nextInt(150));
         if (failure == Failure.CUT && random.nextBoolean()) {
             proxy.forwardTo(b.port());
             Thread.sleep(random.nextInt(150));
-            proxy.cut();
+            proxy.disconnect();
             report.count("second cuts during reconnection");
         }
     }
@@ -208,7 +206,7 @@ public final class BridgeCrashCampaign implements Callable<Integer> {
     /** A data directory and the broker process that currently uses it. */
     private final class Node implements AutoCloseable {
         private final Path dir;
-        private KillableBrokerProcess process;
+        private BrokerProcess process;
 
         Node(Path dir, String config) throws Exception {
             this.dir = Files.createDirectory(dir);
@@ -216,8 +214,8 @@ public final class BridgeCrashCampaign implements Callable<Integer> {
             process = start(false);
         }
 
-        private KillableBrokerProcess start(boolean http) throws Exception {
-            return KillableBrokerProcess.start(dir.resolve("log"),
+        private BrokerProcess start(boolean http) throws Exception {
+            return BrokerProcess.serve(dir.resolve("log"),
                     "--config", dir.resolve("config.yaml").toString(),
                     "--data", dir.resolve("data").toString(),
                     "--set", "http.enabled=" + http,
@@ -249,13 +247,8 @@ public final class BridgeCrashCampaign implements Callable<Integer> {
         long messages() throws IOException {
             long sum = 0;
             for (String queue : BridgeCrashWorkload.QUEUES) {
-                URLConnection request = process.httpUri().resolve("/api/queues/%2F/" + queue).toURL().openConnection();
-                request.setReadTimeout(timeoutSeconds * 1_000);
-                request.setRequestProperty("Authorization",
-                        "Basic " + Base64.getEncoder().encodeToString("guest:guest".getBytes(StandardCharsets.UTF_8)));
-                try (InputStream in = request.getInputStream()) {
-                    sum += JsonMapper.shared().readTree(in).required("messages").asLong();
-                }
+                String json = process.httpGet("/api/queues/%2F/" + queue);
+                sum += JsonMapper.shared().readTree(json).required("messages").asLong();
             }
             return sum;
         }
@@ -263,7 +256,7 @@ public final class BridgeCrashCampaign implements Callable<Integer> {
         @Override
         public void close() {
             process.close();
-            KillableBrokerProcess.lines(dir.resolve("log")).stream()
+            process.log().stream()
                     .filter(line -> line.contains(" ERROR "))
                     .forEach(line -> report.fault("broker " + dir.getFileName() + " logged: " + line));
         }

@@ -2,6 +2,7 @@ package io.sluicemq.crash;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
+import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -51,7 +52,7 @@ public final class CorruptionCampaign implements Callable<Integer> {
             return 1;
         }
         out.println("Every intact message was recovered, and no body was wrong.");
-        CrashCampaign.delete(dir);
+        FileTrees.delete(dir);
         return 0;
     }
 

@@ -2,6 +2,11 @@ package io.sluicemq.crash;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
+import io.sluicemq.process.BrokerExitedException;
+import io.sluicemq.process.BrokerJvm;
+import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.FileVisitResult;
@@ -9,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -133,7 +139,7 @@ public final class CrashCampaign implements Callable<Integer> {
                         + (sync == null ? "" : " --sync " + sync.name().toLowerCase(Locale.ROOT))
                         + (config == null ? "" : " --config " + config);
         out.println("Running in " + workDir + "; to repeat: " + repeat);
-        KillableBrokerProcess.command(); // creates the AOT cache
+        BrokerJvm.command(); // creates the AOT cache
         long startNanos = System.nanoTime();
         runRounds(workDir, new Random(chosen));
         findings.count("milliseconds per round", (System.nanoTime() - startNanos) / 1_000_000 / rounds);
@@ -141,7 +147,7 @@ public final class CrashCampaign implements Callable<Integer> {
         findings.print(out);
         if (findings.faultCount() == 0) {
             out.println("No confirmed message was lost and no settled message reappeared.");
-            delete(workDir);
+            FileTrees.delete(workDir);
             return 0;
         }
         out.println(findings.faultCount() + " faults; the data directory and broker logs are in " + workDir);
@@ -175,11 +181,14 @@ public final class CrashCampaign implements Callable<Integer> {
             boolean afterGracefulStop = round > 1 && endedGracefully;
             if (round > 1 && random.nextInt(quick ? 16 : 4) == 0) {
                 afterGracefulStop = false;
-                KillableBrokerProcess.startAndKill(log(workDir), random.nextInt(quick ? 600 : 1_500), options);
+                ProcessBuilder starting = new ProcessBuilder(BrokerProcess.serveCommand(options));
+                try (ChildJvm killed = ChildJvm.start(starting, log(workDir))) {
+                    killed.awaitExit(Duration.ofMillis(random.nextInt(quick ? 600 : 1_500)));
+                }
                 inspectLog(workDir, false);
                 findings.count("brokers killed while they started");
             }
-            try (KillableBrokerProcess broker = KillableBrokerProcess.start(log(workDir), options)) {
+            try (BrokerProcess broker = BrokerProcess.serve(log(workDir), options)) {
                 begin(broker, round);
                 if (findings.faultCount() == 0) {
                     end(broker, round, random);
@@ -189,7 +198,7 @@ public final class CrashCampaign implements Callable<Integer> {
             }
             inspectLog(workDir, afterGracefulStop);
             if (copy && round <= rounds && findings.faultCount() == 0) {
-                delete(workDir.resolve("crashed"));
+                FileTrees.delete(workDir.resolve("crashed"));
                 copy(workDir.resolve("data"), workDir.resolve("crashed"));
             }
         }
@@ -217,7 +226,7 @@ public final class CrashCampaign implements Callable<Integer> {
     }
 
     /** Declares the queues in the first round; verifies the recovered state in later ones. */
-    private void begin(KillableBrokerProcess broker, int round)
+    private void begin(BrokerProcess broker, int round)
             throws IOException, InterruptedException, TimeoutException {
         try (Connection connection = CrashLoadClient.connect(broker.port())) {
             if (round == 1) {
@@ -232,7 +241,7 @@ public final class CrashCampaign implements Callable<Integer> {
         out.printf("restart %d: ready in %,d ms%n", round - 1, broker.startMillis());
     }
 
-    private void end(KillableBrokerProcess broker, int round, Random random) throws IOException, InterruptedException {
+    private void end(BrokerProcess broker, int round, Random random) throws IOException, InterruptedException {
         long millis = quick
                 ? random.nextInt(QUICK_MILLIS + 1)
                 : MIN_LOAD_MILLIS + random.nextInt(maxLoadMillis - MIN_LOAD_MILLIS + 1);
@@ -274,8 +283,8 @@ public final class CrashCampaign implements Callable<Integer> {
     }
 
     /** No run may log an error, and a graceful stop must not leave a torn journal tail. */
-    private void inspectLog(Path workDir, boolean afterAnOrderlyStop) {
-        for (String line : KillableBrokerProcess.lines(workDir.resolve("broker-" + starts + ".log"))) {
+    private void inspectLog(Path workDir, boolean afterAnOrderlyStop) throws IOException {
+        for (String line : Files.readAllLines(workDir.resolve("broker-" + starts + ".log"))) {
             if (line.contains(" ERROR ")) {
                 findings.fault("in the broker's log: " + line);
             } else if (afterAnOrderlyStop && TRUNCATION.matcher(line).find()) {
@@ -297,25 +306,6 @@ public final class CrashCampaign implements Callable<Integer> {
                 if (attributes.isRegularFile()) { // a killed broker's socket is nothing to keep
                     Files.copy(each, to.resolve(from.relativize(each)));
                 }
-                return FileVisitResult.CONTINUE;
-            }
-        });
-    }
-
-    public static void delete(Path tree) throws IOException {
-        if (!Files.exists(tree)) {
-            return;
-        }
-        Files.walkFileTree(tree, new SimpleFileVisitor<>() {
-            @Override
-            public FileVisitResult visitFile(Path each, BasicFileAttributes attributes) throws IOException {
-                Files.delete(each);
-                return FileVisitResult.CONTINUE;
-            }
-
-            @Override
-            public FileVisitResult postVisitDirectory(Path each, IOException failure) throws IOException {
-                Files.delete(each);
                 return FileVisitResult.CONTINUE;
             }
         });

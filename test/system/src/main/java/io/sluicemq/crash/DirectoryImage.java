@@ -1,5 +1,6 @@
 package io.sluicemq.crash;
 
+import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -81,7 +82,7 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
 
     /** Replaces the directory. */
     void writeTo(Path data) throws IOException {
-        CrashCampaign.delete(data);
+        FileTrees.delete(data);
         Files.createDirectories(data.resolve("log"));
         for (Map.Entry<String, byte[]> file : files.entrySet()) {
             Files.write(data.resolve(file.getKey()), file.getValue());

@@ -4,6 +4,7 @@ import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.GetResponse;
+import io.sluicemq.process.BrokerProcess;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,14 +23,14 @@ final class CrashTestMessages {
         void on(Channel channel) throws Exception;
     }
 
-    static void onChannel(KillableBrokerProcess broker, ChannelAction work) throws Exception {
+    static void onChannel(BrokerProcess broker, ChannelAction work) throws Exception {
         try (Connection connection = CrashLoadClient.connect(broker.port())) {
             work.on(connection.createChannel());
         }
     }
 
     /** Declares a durable queue and publishes a range of numbered persistent messages with confirms. */
-    static void publish(KillableBrokerProcess broker, String queue, int from, int to, int bytes) throws Exception {
+    static void publish(BrokerProcess broker, String queue, int from, int to, int bytes) throws Exception {
         onChannel(broker, channel -> {
             channel.queueDeclare(queue, true, false, false, Map.of());
             channel.confirmSelect();
@@ -43,7 +44,7 @@ final class CrashTestMessages {
     }
 
     /** Consumes all messages in a transaction, so that none can reappear, and returns their numbers. */
-    static List<Long> drain(KillableBrokerProcess broker, String queue) throws Exception {
+    static List<Long> drain(BrokerProcess broker, String queue) throws Exception {
         List<Long> numbers = new ArrayList<>();
         onChannel(broker, channel -> {
             channel.txSelect();

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.process.BrokerProcess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,7 +26,7 @@ class DeadLetterCrashTest {
                 "address-settings: [{match: full, max-size-messages: 1, address-full-policy: block}]");
         String[] options = {"--data", temp.resolve("data").toString(), "--config", config.toString()};
         Path log = temp.resolve("broker.log");
-        try (KillableBrokerProcess broker = KillableBrokerProcess.start(log, options)) {
+        try (BrokerProcess broker = BrokerProcess.serve(log, options)) {
             Connection connection = CrashLoadClient.connect(broker.port());
             Channel channel = connection.createChannel();
             channel.queueDeclare("full", true, false, false, null);
@@ -45,7 +46,7 @@ class DeadLetterCrashTest {
             broker.kill();
             connection.abort();
         }
-        try (KillableBrokerProcess broker = KillableBrokerProcess.start(log, options);
+        try (BrokerProcess broker = BrokerProcess.serve(log, options);
                 Connection connection = CrashLoadClient.connect(broker.port())) {
             Channel channel = connection.createChannel();
             channel.exchangeDeclare("later", "fanout");

@@ -10,6 +10,7 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ShutdownSignalException;
+import io.sluicemq.process.BrokerProcess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -65,15 +66,15 @@ class FullDiskTest {
         disk = closing(TmpfsDisk.mount(temp.resolve("small"), DISK_MEBIBYTES));
     }
 
-    private KillableBrokerProcess start(String freeLimit) throws Exception {
+    private BrokerProcess start(String freeLimit) throws Exception {
         starts++;
         Path config = Files.writeString(temp.resolve("broker.yaml"),
                 "storage:\n  segment-size: 1MiB\n  disk-free-limit: " + freeLimit + "\n");
-        return closing(KillableBrokerProcess.start(log(), "--data", data().toString(), "--config", config.toString()));
+        return closing(BrokerProcess.serve(log(), "--data", data().toString(), "--config", config.toString()));
     }
 
-    private void shouldHaveLoggedNoError() {
-        assertThat(KillableBrokerProcess.lines(log())).noneMatch(line -> line.contains(" ERROR "));
+    private void shouldHaveLoggedNoError() throws IOException {
+        assertThat(Files.readAllLines(log())).noneMatch(line -> line.contains(" ERROR "));
     }
 
     private static List<Long> numbers(long from, long to) {
@@ -89,7 +90,7 @@ class FullDiskTest {
         /** All lower message numbers are confirmed. */
         private volatile long confirmedBelow;
 
-        Publisher(KillableBrokerProcess broker, int from, int to) throws Exception {
+        Publisher(BrokerProcess broker, int from, int to) throws Exception {
             Connection connection = CrashLoadClient.connect(broker.port());
             opened.add(connection::abort);
             connection.addBlockedListener(blocked::add, () -> unblocked.add("unblocked"));
@@ -137,13 +138,13 @@ class FullDiskTest {
     }
 
     /** Uses a new connection, because a blocked publisher gets no responses. */
-    private static int ready(KillableBrokerProcess broker) throws Exception {
+    private static int ready(BrokerProcess broker) throws Exception {
         try (Connection connection = CrashLoadClient.connect(broker.port())) {
             return connection.createChannel().queueDeclarePassive(QUEUE).getMessageCount();
         }
     }
 
-    private List<Long> take(KillableBrokerProcess broker, int count) throws Exception {
+    private List<Long> take(BrokerProcess broker, int count) throws Exception {
         Connection connection = CrashLoadClient.connect(broker.port());
         opened.add(connection::abort);
         Channel channel = connection.createChannel();
@@ -169,7 +170,7 @@ class FullDiskTest {
     void shouldBlockPublishersUntilConsumersFreeSpace(String freeLimit, String reason) throws Exception {
         mountSmallDisk();
         int messages = 3_000;
-        try (KillableBrokerProcess broker = start(freeLimit)) {
+        try (BrokerProcess broker = start(freeLimit)) {
             Publisher publisher = new Publisher(broker, 0, messages);
             assertThat(publisher.awaitBlocked()).contains("disk").contains(disk.path().toString());
             assertThat(publisher.done).isNotDone();
@@ -205,10 +206,10 @@ class FullDiskTest {
             assertThat(output.poll(30, SECONDS)).isEqualTo("unblocked");
             assertThat(broker.stop()).isZero();
             shouldHaveLoggedNoError();
-            assertThat(KillableBrokerProcess.lines(log())).anyMatch(
+            assertThat(Files.readAllLines(log())).anyMatch(
                     line -> line.contains("Journal is full; not accepting messages: ") && line.contains(reason));
         }
-        try (KillableBrokerProcess broker = start(freeLimit)) {
+        try (BrokerProcess broker = start(freeLimit)) {
             assertThat(CrashTestMessages.drain(broker, QUEUE)).isEmpty();
         }
     }
@@ -218,7 +219,7 @@ class FullDiskTest {
     @Tag("extended")
     void shouldResumeWhenFewLargeMessagesAreTaken() throws Exception {
         mountSmallDisk();
-        try (KillableBrokerProcess broker = start("0")) {
+        try (BrokerProcess broker = start("0")) {
             int taken = 8;
             Connection connection = CrashLoadClient.connect(broker.port());
             opened.add(connection::abort);
@@ -256,7 +257,7 @@ class FullDiskTest {
         mountSmallDisk();
         disk.fill(8 << 20);
         int messages = 900;
-        try (KillableBrokerProcess broker = start("1MiB")) {
+        try (BrokerProcess broker = start("1MiB")) {
             Publisher publisher = new Publisher(broker, 0, messages);
             publisher.awaitBlocked();
             long before = publisher.confirmedBelow;
@@ -276,7 +277,7 @@ class FullDiskTest {
     void shouldRecoverConfirmedMessagesOnAFullDisk() throws Exception {
         mountSmallDisk();
         long confirmed;
-        try (KillableBrokerProcess broker = start("0")) {
+        try (BrokerProcess broker = start("0")) {
             Publisher publisher = new Publisher(broker, 0, 3_000);
             publisher.awaitBlocked();
             // Messages written before the disk filled up are still confirmed.
@@ -285,7 +286,7 @@ class FullDiskTest {
             broker.kill();
             confirmed = publisher.confirmedBelow;
         }
-        try (KillableBrokerProcess broker = start("0")) {
+        try (BrokerProcess broker = start("0")) {
             Publisher publisher = new Publisher(broker, 10_000, 10_100);
             publisher.awaitBlocked();
             List<Long> kept = take(broker, (int) confirmed);
@@ -300,11 +301,11 @@ class FullDiskTest {
     /** The broker must start, because consumers can free space. */
     @Test
     void shouldStartBelowTheDiskFreeLimitAndBlockPublishers() throws Exception {
-        try (KillableBrokerProcess broker = start("0")) {
+        try (BrokerProcess broker = start("0")) {
             CrashTestMessages.publish(broker, QUEUE, 0, 10, 100);
             assertThat(broker.stop()).isZero();
         }
-        try (KillableBrokerProcess broker = start("900TiB")) {
+        try (BrokerProcess broker = start("900TiB")) {
             Publisher publisher = new Publisher(broker, 10, 20);
             assertThat(publisher.awaitBlocked()).contains("below the disk-free-limit of ");
             assertThat(take(broker, 10)).isEqualTo(numbers(0, 10));
@@ -319,7 +320,7 @@ class FullDiskTest {
     void shouldStopWhenAWriteFails() throws Exception {
         String failure;
         long confirmed;
-        try (KillableBrokerProcess broker = start("0")) {
+        try (BrokerProcess broker = start("0")) {
             CrashTestMessages.publish(broker, QUEUE, 0, 10, MESSAGE_BYTES);
             Publisher publisher = new Publisher(broker, 10, 100_000);
             Connection other = CrashLoadClient.connect(broker.port());
@@ -327,23 +328,23 @@ class FullDiskTest {
             CompletableFuture<ShutdownSignalException> ended = new CompletableFuture<>();
             other.addShutdownListener(ended::complete);
             try {
-                failure = TmpfsDisk.command("prlimit", "--pid", Long.toString(broker.pid()), "--fsize=300000");
+                failure = TmpfsDisk.command("prlimit", "--pid", Long.toString(broker.jvm().pid()), "--fsize=300000");
             } catch (IOException e) {
                 failure = e.getMessage();
             }
             assumeTrue(failure.isEmpty(), "Missing prerequisite: prlimit (Debian package util-linux): " + failure);
 
-            assertThat(broker.awaitExit()).isEqualTo(1);
+            assertThat(broker.jvm().exitCode()).isEqualTo(1);
 
             assertThat(ended).succeedsWithin(10, SECONDS)
                     .satisfies(signal -> assertThat(((AMQP.Connection.Close) signal.getReason()).getReplyCode())
                             .isEqualTo(AMQP.CONNECTION_FORCED));
             assertThat(publisher.done).failsWithin(10_000, MILLISECONDS);
             confirmed = publisher.confirmedBelow;
-            assertThat(KillableBrokerProcess.lines(log())).anyMatch(line -> line.contains("ERROR")
+            assertThat(Files.readAllLines(log())).anyMatch(line -> line.contains("ERROR")
                     && line.contains("Stopping the broker because the journal failed: "));
         }
-        try (KillableBrokerProcess broker = start("0")) {
+        try (BrokerProcess broker = start("0")) {
             assertThat(CrashTestMessages.drain(broker, QUEUE)).startsWith(numbers(0, confirmed).toArray(Long[]::new));
             assertThat(broker.stop()).isZero();
         }

@@ -6,6 +6,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
+import io.sluicemq.process.BrokerProcess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -65,11 +66,11 @@ final class GoldenDataDirectory {
         Path data = temp.resolve("data");
         Path config = Files.writeString(temp.resolve("broker.yaml"), CONFIG);
         String[] options = {"--data", data.toString(), "--config", config.toString()};
-        try (KillableBrokerProcess broker = KillableBrokerProcess.start(temp.resolve("broker.log"), options)) {
+        try (BrokerProcess broker = BrokerProcess.serve(temp.resolve("broker.log"), options)) {
             beforeCheckpoint(broker.port());
             broker.stop();
         }
-        try (KillableBrokerProcess broker = KillableBrokerProcess.start(temp.resolve("broker.log"), options)) {
+        try (BrokerProcess broker = BrokerProcess.serve(temp.resolve("broker.log"), options)) {
             afterCheckpoint(broker.port());
         }
         pack(data, Path.of(arguments[0]));

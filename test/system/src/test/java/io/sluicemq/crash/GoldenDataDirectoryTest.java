@@ -10,6 +10,8 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.LongString;
+import io.sluicemq.process.BrokerJvm;
+import io.sluicemq.process.BrokerProcess;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -31,7 +33,7 @@ class GoldenDataDirectoryTest {
     @TempDir
     static Path temp;
 
-    private static KillableBrokerProcess broker;
+    private static BrokerProcess broker;
 
     private Connection connection;
     private Channel channel;
@@ -41,16 +43,16 @@ class GoldenDataDirectoryTest {
         Path data = temp.resolve("data");
         GoldenDataDirectory.unpack(ARCHIVE, data);
         Path config = Files.writeString(temp.resolve("broker.yaml"), GoldenDataDirectory.CONFIG);
-        broker = KillableBrokerProcess.start(temp.resolve("broker.log"), "--data", data.toString(), "--config",
+        broker = BrokerProcess.serve(temp.resolve("broker.log"), "--data", data.toString(), "--config",
                 config.toString());
     }
 
     @AfterAll
     static void end() throws Exception {
-        try (KillableBrokerProcess ending = broker) {
+        try (BrokerProcess ending = broker) {
             assertThat(ending.stop()).isZero();
         }
-        assertThat(KillableBrokerProcess.lines(temp.resolve("broker.log")))
+        assertThat(Files.readAllLines(temp.resolve("broker.log")))
                 .anyMatch(line -> line.contains(": 21 queues, "))
                 .noneMatch(line -> line.contains(" ERROR ") || line.contains(" WARN "));
     }
@@ -75,7 +77,7 @@ class GoldenDataDirectoryTest {
         Path copy = temp.resolve("copy");
         GoldenDataDirectory.unpack(ARCHIVE, copy);
         Path output = temp.resolve("verify.txt");
-        Process verify = new ProcessBuilder(KillableBrokerProcess.command("journal", "verify", copy.toString()))
+        Process verify = new ProcessBuilder(BrokerJvm.command("journal", "verify", copy.toString()))
                 .redirectErrorStream(true)
                 .redirectOutput(output.toFile())
                 .start();

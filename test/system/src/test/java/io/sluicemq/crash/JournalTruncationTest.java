@@ -8,6 +8,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.ThreadWorkerScheduler;
@@ -77,16 +78,16 @@ class JournalTruncationTest {
         return temp.resolve("data");
     }
 
-    private KillableBrokerProcess start() throws Exception {
+    private BrokerProcess start() throws Exception {
         Path config = Files.writeString(temp.resolve("broker.yaml"), "storage:\n  segment-size: 1MiB\n");
-        return KillableBrokerProcess.start(temp.resolve("broker.log"), "--data", data().toString(), "--config",
+        return BrokerProcess.serve(temp.resolve("broker.log"), "--data", data().toString(), "--config",
                 config.toString());
     }
 
     /** Publishes until there are several segments and 64 KiB after the last checkpoint, then kills the broker. */
     private void writeJournal() throws Exception {
         JournalFileEditor dir = new JournalFileEditor(data());
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             Connection connection = CrashLoadClient.connect(broker.port());
             Channel channel = connection.createChannel();
             channel.queueDeclare(QUEUE, true, false, false, Map.of());
@@ -191,7 +192,7 @@ class JournalTruncationTest {
             before = messages;
             if (i % (cuts.size() / WHOLE_BROKERS) == 0) {
                 truncate(at, zeroed, files);
-                try (KillableBrokerProcess broker = start()) {
+                try (BrokerProcess broker = start()) {
                     assertThat(CrashTestMessages.drain(broker, QUEUE)).isEqualTo(
                             LongStream.range(0, messages).boxed().toList());
                 }

@@ -8,6 +8,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.SocketConfigurators;
+import io.sluicemq.process.BrokerProcess;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Socket;
@@ -42,9 +43,9 @@ class LargeMessageCrashTest {
     private final Set<Long> confirmed = ConcurrentHashMap.newKeySet();
     private final Set<Long> taken = ConcurrentHashMap.newKeySet();
 
-    private KillableBrokerProcess start() throws Exception {
+    private BrokerProcess start() throws Exception {
         Path config = Files.writeString(temp.resolve("broker.yaml"), "storage:\n  segment-size: 1MiB\n");
-        return KillableBrokerProcess.start(temp.resolve("broker.log"), "--data", temp.resolve("data").toString(),
+        return BrokerProcess.serve(temp.resolve("broker.log"), "--data", temp.resolve("data").toString(),
                 "--config",
                 config.toString());
     }
@@ -101,7 +102,7 @@ class LargeMessageCrashTest {
     }
 
     /** Consumes messages, aborting some connections before the ack. */
-    private void receive(KillableBrokerProcess broker, Random random) throws Exception {
+    private void receive(BrokerProcess broker, Random random) throws Exception {
         for (int round = 0; round < MESSAGES / 4; round++) {
             AbortableConnection client = AbortableConnection.connect(broker.port());
             try {
@@ -130,7 +131,7 @@ class LargeMessageCrashTest {
     @Test
     void shouldLeaveNothingOfLargeMessagesBehind() throws Exception {
         Random random = new Random(4_193);
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             CrashTestMessages.onChannel(broker, channel -> channel.queueDeclare(QUEUE, true, false, false, Map.of()));
             CountDownLatch halfway = new CountDownLatch(1);
             Thread sender = Thread.ofPlatform().daemon().start(() -> {
@@ -147,7 +148,7 @@ class LargeMessageCrashTest {
             sender.join();
         }
         assertThat(confirmed).isNotEmpty();
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             // All messages are intact, and every confirmed one was either consumed or recovered.
             Set<Long> left = new TreeSet<>(CrashTestMessages.drain(broker, QUEUE));
             assertThat(left).doesNotContain(-1L);
@@ -159,7 +160,7 @@ class LargeMessageCrashTest {
             await().atMost(20, SECONDS).until(() -> journalBytes() < BYTES + (4 << 20));
             assertThat(broker.stop()).isZero();
         }
-        assertThat(KillableBrokerProcess.lines(temp.resolve("broker.log"))).noneMatch(line -> line.contains(" ERROR "));
+        assertThat(Files.readAllLines(temp.resolve("broker.log"))).noneMatch(line -> line.contains(" ERROR "));
     }
 
     private long journalBytes() throws IOException {

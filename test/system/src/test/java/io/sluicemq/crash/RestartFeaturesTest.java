@@ -13,6 +13,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.LongString;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.process.BrokerProcess;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -62,7 +63,7 @@ class RestartFeaturesTest {
     @TempDir
     static Path temp;
 
-    private static KillableBrokerProcess broker;
+    private static BrokerProcess broker;
     /** Epoch milliseconds. */
     private static long firstPublishMillis;
     private static long publishedMillis;
@@ -79,7 +80,7 @@ class RestartFeaturesTest {
     static void restart(boolean graceful) throws Exception {
         String[] options = {"--data", temp.resolve("data-" + graceful).toString()};
         Path log = temp.resolve("broker-" + graceful + ".log");
-        try (KillableBrokerProcess first = KillableBrokerProcess.start(log, options)) {
+        try (BrokerProcess first = BrokerProcess.serve(log, options)) {
             Connection connection = CrashLoadClient.connect(first.port());
             Channel channel = connection.createChannel();
             channel.confirmSelect();
@@ -97,7 +98,7 @@ class RestartFeaturesTest {
         }
         await().until(() -> System.currentTimeMillis() > publishedMillis + SHORT_TTL_MILLIS);
         startMillis = System.currentTimeMillis();
-        broker = KillableBrokerProcess.start(log, options);
+        broker = BrokerProcess.serve(log, options);
         readyMillis = System.currentTimeMillis();
     }
 

@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.process.BrokerExitedException;
+import io.sluicemq.process.BrokerJvm;
+import io.sluicemq.process.BrokerProcess;
 import java.io.File;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -49,9 +52,9 @@ class RestartTest {
         return temp.resolve("broker-" + starts + ".log");
     }
 
-    private KillableBrokerProcess start() throws Exception {
+    private BrokerProcess start() throws Exception {
         starts++;
-        return KillableBrokerProcess.start(log(), "--data", data().toString());
+        return BrokerProcess.serve(log(), "--data", data().toString());
     }
 
     private static List<Long> numbers(int from, int to) {
@@ -60,19 +63,19 @@ class RestartTest {
 
     @Test
     void shouldKeepEverythingOverAnOrderlyStop() throws Exception {
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 0, 3_000, 1_000);
             assertThat(broker.stop()).isZero();
         }
 
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             assertThat(CrashTestMessages.drain(broker, QUEUE)).isEqualTo(numbers(0, 3_000));
             assertThat(broker.stop()).isZero();
         }
-        assertThat(KillableBrokerProcess.lines(log()))
+        assertThat(Files.readAllLines(log()))
                 .noneMatch(line -> line.matches("(?i).*\\b(torn|truncated|corrupt)\\b.*"));
 
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             assertThat(CrashTestMessages.drain(broker, QUEUE)).isEmpty();
         }
     }
@@ -81,7 +84,7 @@ class RestartTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void shouldStartWithAFullyAcknowledgedJournal(boolean graceful) throws Exception {
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 0, 1_000, 100);
             assertThat(CrashTestMessages.drain(broker, QUEUE)).hasSize(1_000);
             if (graceful) {
@@ -91,7 +94,7 @@ class RestartTest {
             }
         }
 
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 1_000, 1_010, 100);
             assertThat(CrashTestMessages.drain(broker, QUEUE)).isEqualTo(numbers(1_000, 1_010));
         }
@@ -106,7 +109,7 @@ class RestartTest {
     @Tag("extended")
     void shouldNotJournalTransientMessages(boolean graceful) throws Exception {
         int messages = Integer.getInteger("crash.transient", 5_000);
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             CrashTestMessages.onChannel(broker, channel -> {
                 channel.queueDeclare(QUEUE, true, false, false, Map.of());
                 channel.txSelect();
@@ -128,7 +131,7 @@ class RestartTest {
         // Recovery has nothing to replay.
         assertThat(dir.end(dir.lastSegment())).isLessThan(100_000);
 
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             assertThat(CrashTestMessages.drain(broker, QUEUE)).isEmpty();
         }
     }
@@ -139,7 +142,7 @@ class RestartTest {
     void shouldDeadLetterMessagesThatExpiredDuringDowntime() throws Exception {
         int queues = 300;
         int ttlMillis = 4_000;
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             CrashTestMessages.onChannel(broker, channel -> {
                 for (int i = 0; i < queues; i++) {
                     channel.queueDeclare("aged-" + i, true, false, false, Map.of("x-message-ttl", ttlMillis,
@@ -157,7 +160,7 @@ class RestartTest {
         }
         long publishedMillis = System.currentTimeMillis();
         await().until(() -> System.currentTimeMillis() > publishedMillis + ttlMillis);
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             CrashTestMessages.onChannel(broker, channel -> {
                 await().atMost(30, TimeUnit.SECONDS).untilAsserted(() -> {
                     long deadLetters = 0;
@@ -167,7 +170,7 @@ class RestartTest {
                     assertThat(deadLetters).isEqualTo(queues);
                 });
             });
-            assertThat(KillableBrokerProcess.lines(log())).noneMatch(line -> line.contains(" ERROR "));
+            assertThat(Files.readAllLines(log())).noneMatch(line -> line.contains(" ERROR "));
         }
     }
 
@@ -181,7 +184,7 @@ class RestartTest {
     @ParameterizedTest
     @EnumSource(names = "BEGINNING_OF_A_RECORD")
     void shouldTruncateATornTailAndLogItsLength(Tear tear) throws Exception {
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 0, 500, 1_000);
             broker.kill();
         }
@@ -194,8 +197,8 @@ class RestartTest {
             case BEGINNING_OF_A_RECORD -> dir.write(segment, (end + 7) / 8 * 8, VerifiableBody.of(1L << 32, 300));
         }
 
-        try (KillableBrokerProcess broker = start()) {
-            assertThat(KillableBrokerProcess.lines(log()))
+        try (BrokerProcess broker = start()) {
+            assertThat(Files.readAllLines(log()))
                     .anySatisfy(line -> assertThat(line)
                             .contains(segment.getFileName().toString())
                             .containsPattern("(?i)\\b(torn|truncated)\\b")
@@ -208,14 +211,14 @@ class RestartTest {
             CrashTestMessages.publish(broker, QUEUE, 500, 600, 1_000);
             broker.kill();
         }
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             assertThat(CrashTestMessages.drain(broker, QUEUE)).endsWith(numbers(500, 600).toArray(Long[]::new));
         }
     }
 
     @Test
     void shouldNotStartWithACorruptJournal() throws Exception {
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 0, 2_000, 1_000);
             broker.kill();
         }
@@ -238,7 +241,7 @@ class RestartTest {
         assertThat(dir.contents()).isEqualTo(before);
 
         Path output = temp.resolve("verify.txt");
-        Process verify = new ProcessBuilder(KillableBrokerProcess.command("journal", "verify", dir.path().toString()))
+        Process verify = new ProcessBuilder(BrokerJvm.command("journal", "verify", dir.path().toString()))
                 .redirectOutput(output.toFile())
                 .redirectError(temp.resolve("verify-errors.txt").toFile())
                 .start();
@@ -250,7 +253,7 @@ class RestartTest {
 
     @Test
     void shouldNotModifyAJournalDirectoryWithUnknownFiles() throws Exception {
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 0, 10, 100);
             broker.stop();
         }
@@ -267,7 +270,7 @@ class RestartTest {
 
         assertThat(dir.contents()).isEqualTo(before);
         Files.delete(dir.path().resolve("thesis.tex"));
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             assertThat(CrashTestMessages.drain(broker, QUEUE)).isEqualTo(numbers(0, 10));
         }
     }
@@ -277,8 +280,7 @@ class RestartTest {
     void shouldReportInsufficientSpaceForTheJournal() throws Exception {
         File errors = temp.resolve("errors.txt").toFile();
         List<String> command = new ArrayList<>(List.of("bash", "-c", "ulimit -f 1024; exec \"$@\"", "bash"));
-        command.addAll(KillableBrokerProcess.command("serve", "--port", "0", "--set", "http.enabled=false", "--data",
-                data().toString()));
+        command.addAll(BrokerProcess.serveCommand("--data", data().toString()));
         Process process = new ProcessBuilder(command).redirectError(errors).start();
         try {
             assertThat(process.waitFor(60, TimeUnit.SECONDS)).as("the process exits").isTrue();
@@ -292,11 +294,11 @@ class RestartTest {
                 .asString()
                 .startsWith("sluicemq: ")
                 .contains(data().toString());
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 0, 10, 100);
             broker.kill();
         }
-        try (KillableBrokerProcess broker = start()) {
+        try (BrokerProcess broker = start()) {
             assertThat(CrashTestMessages.drain(broker, QUEUE)).isEqualTo(numbers(0, 10));
         }
     }

@@ -9,6 +9,7 @@ import com.rabbitmq.client.Connection;
 import io.sluicemq.server.SluiceMQBuilder;
 import io.sluicemq.server.config.LimitConfigKeys;
 import io.sluicemq.server.config.StorageConfigKeys;
+import io.sluicemq.testkit.FileTrees;
 import jakarta.jms.JMSConsumer;
 import jakarta.jms.JMSContext;
 import jakarta.jms.Message;
@@ -194,7 +195,7 @@ class StorageFaultTest {
     void shouldRefuseToStartWithoutTheWholeJournal() throws Exception {
         fill(1, 100, true);
 
-        CrashCampaign.delete(data.resolve("log"));
+        FileTrees.delete(data.resolve("log"));
         assertThatThrownBy(() -> new InProcessBroker(data)).hasMessageContainingAll("missing", "sluicemq.journal");
         Files.createDirectories(data.resolve("log/lost+found"));
         assertThatThrownBy(() -> new InProcessBroker(data)).hasMessageContainingAll("missing", "sluicemq.journal");

@@ -3,6 +3,7 @@ package io.sluicemq.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
 import io.sluicemq.testkit.ChildJvm;
@@ -43,7 +44,7 @@ class Amqp10MemoryTest {
     @TempDir
     Path data;
 
-    private ForkedBroker broker;
+    private BrokerProcess broker;
     private final List<Amqp10HostileClient> peers = new ArrayList<>();
 
     @AfterEach
@@ -51,10 +52,9 @@ class Amqp10MemoryTest {
         for (Amqp10HostileClient peer : peers) {
             peer.reset();
         }
-        await().atMost(Duration.ofSeconds(20)).until(() -> broker.stats().counters().contains("connections=0,"));
-        ForkedBroker.Stats now = broker.stats();
-        assertThat(now.failedTasks()).as(String.join("\n", broker.log())).isZero();
-        assertThat(now.counters()).contains("channels=0,", "unsettledMessages=0,", "open=0,");
+        await().atMost(Duration.ofSeconds(20)).until(() -> broker.counters().contains("connections=0,"));
+        assertThat(broker.failedTasks()).isZero();
+        assertThat(broker.counters()).contains("channels=0,", "unsettledMessages=0,", "open=0,");
         assertThat(broker.log()).noneMatch(line -> line.contains("ERROR") || line.startsWith("\t"));
         broker.close();
     }
@@ -201,7 +201,7 @@ class Amqp10MemoryTest {
     }
 
     private void shouldCarryAHundredMebibytes(boolean durable) throws Exception {
-        broker = ForkedBroker.start("-Xmx256m", "-Dhosted.data=" + data);
+        broker = BrokerProcess.probed(256).data(data).start();
         int bytes = 100 * MIB;
         Amqp10HostileClient sender = peer(0).attachSender(0, "large");
         SmallMessageLoop small = new SmallMessageLoop(peer(0));
@@ -218,7 +218,7 @@ class Amqp10MemoryTest {
         small.goOn();
         small.end();
         receiver.closeGracefully();
-        await().atMost(Duration.ofSeconds(20)).until(() -> broker.stats().counters().contains("messageBytes=0,"));
+        await().atMost(Duration.ofSeconds(20)).until(() -> broker.counters().contains("messageBytes=0,"));
     }
 
     private static Disposition accepted(long id) {
@@ -238,9 +238,8 @@ class Amqp10MemoryTest {
     }
 
     private void assertMemoryBounded() throws IOException {
-        ForkedBroker.Stats now = broker.stats();
-        assertThat(now.heapBytes()).as(now.toString()).isLessThan(100L << 20);
-        assertThat(now.directBytes()).as(now.toString()).isLessThan(48L << 20);
+        assertThat(broker.liveHeapBytes()).isLessThan(100L << 20);
+        assertThat(broker.directBytes()).isLessThan(48L << 20);
         Amqp10HostileClient other = Amqp10HostileClient.open(broker.port(), 0);
         other.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(0, "other")));
         other.skipTo(Attach.class);
@@ -251,7 +250,7 @@ class Amqp10MemoryTest {
     @Test
     @Tag("extended")
     void shouldBoundMemoryOfUnfinishedMessages() throws Exception {
-        broker = ForkedBroker.start("-Xmx128m", ChildJvm.QUICK_JIT);
+        broker = BrokerProcess.probed(128).jvmOptions(ChildJvm.QUICK_JIT).start();
         List<Thread> floods = new ArrayList<>();
         for (int i = 0; i < 5; i++) {
             Amqp10HostileClient peer = peer(0);
@@ -273,7 +272,7 @@ class Amqp10MemoryTest {
                 }
             }));
         }
-        assertThat(TrafficProbe.awaitStall(broker, "bytesIn", MIB).counters()).contains("connections=5,");
+        assertThat(TrafficProbe.awaitStall(broker, "bytesIn", MIB)).contains("connections=5,");
         assertMemoryBounded();
         for (Amqp10HostileClient peer : peers) {
             peer.reset();
@@ -286,7 +285,7 @@ class Amqp10MemoryTest {
     @Test
     @Tag("extended")
     void shouldBoundDeliveriesToNonReadingPeers() throws Exception {
-        broker = ForkedBroker.start("-Xmx128m", ChildJvm.QUICK_JIT);
+        broker = BrokerProcess.probed(128).jvmOptions(ChildJvm.QUICK_JIT).start();
         Amqp10HostileClient publisher = peer(0).attachSender(0, "q");
         for (int i = 0; i < 200; i++) {
             publisher.send(Amqp10TestFrames.frame(
@@ -303,14 +302,14 @@ class Amqp10MemoryTest {
                         Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(handle, 1_000)));
             }
         }
-        assertThat(TrafficProbe.awaitStall(broker, "bytesOut", MIB).counters()).contains("connections=21,");
+        assertThat(TrafficProbe.awaitStall(broker, "bytesOut", MIB)).contains("connections=21,");
         assertMemoryBounded();
     }
 
     /** The client sends echoes, begins and attaches without reading the responses. */
     @Test
     void shouldBoundUnreadResponses() throws Exception {
-        broker = ForkedBroker.start("-Xmx128m", ChildJvm.QUICK_JIT);
+        broker = BrokerProcess.probed(128).jvmOptions(ChildJvm.QUICK_JIT).start();
         Amqp10HostileClient lazy = peer(SMALL_RECEIVE_BUFFER);
         byte[][] echoes = new byte[2_000][];
         Arrays.fill(echoes, Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 1).setHandle(0).setEcho(true)));
@@ -325,7 +324,8 @@ class Amqp10MemoryTest {
                 // The broker closed the connection.
             }
         });
-        assertThat(TrafficProbe.awaitStall(broker, "bytesIn", all.length).failedTasks()).isZero();
+        TrafficProbe.awaitStall(broker, "bytesIn", all.length);
+        assertThat(broker.failedTasks()).isZero();
         assertMemoryBounded();
         lazy.reset();
         flood.join();

@@ -3,6 +3,7 @@ package io.sluicemq.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
@@ -34,12 +35,12 @@ class SmallMemoryTest {
     /** A small receive buffer, so that the kernel cannot absorb the output for a client that does not read. */
     private static final int SMALL_RECEIVE_BUFFER = 4096;
 
-    private ForkedBroker broker;
+    private BrokerProcess broker;
     private final List<Amqp091HostileClient> peers = new ArrayList<>();
 
     @BeforeEach
-    void start() throws IOException {
-        broker = ForkedBroker.start("-Xmx" + HEAP_MIB + "m", ChildJvm.QUICK_JIT);
+    void start() throws Exception {
+        broker = BrokerProcess.probed(HEAP_MIB).jvmOptions(ChildJvm.QUICK_JIT).start();
     }
 
     @AfterEach
@@ -47,7 +48,7 @@ class SmallMemoryTest {
         for (Amqp091HostileClient peer : peers) {
             peer.reset();
         }
-        await().atMost(Duration.ofSeconds(20)).until(() -> broker.stats().counters().contains("connections=0,"));
+        await().atMost(Duration.ofSeconds(20)).until(() -> broker.counters().contains("connections=0,"));
         try (Amqp091HostileClient tidy = Amqp091HostileClient.withChannel(broker.port())) {
             tidy.send(RawFrames.queueDelete(1, "q"), RawFrames.exchangeDelete(1, "f", false, false));
             tidy.skipTo(1, 50, 41);
@@ -55,10 +56,9 @@ class SmallMemoryTest {
             tidy.closeGracefully();
         }
         await().atMost(Duration.ofSeconds(20)).untilAsserted(() -> {
-            ForkedBroker.Stats now = broker.stats();
-            assertThat(now.counters()).contains("connections=0,", "channels=0,", "queues=0,", "readyMessages=0,",
+            assertThat(broker.counters()).contains("connections=0,", "channels=0,", "queues=0,", "readyMessages=0,",
                     "unsettledMessages=0,", "messageBytes=0,", "open=0,");
-            assertThat(now.failedTasks()).isZero();
+            assertThat(broker.failedTasks()).isZero();
         });
         assertThat(broker.log()).noneMatch(line -> line.contains("ERROR") || line.startsWith("\t"))
                 .hasSizeLessThan(12);
@@ -96,9 +96,8 @@ class SmallMemoryTest {
     }
 
     private void assertMemoryBounded() throws IOException {
-        ForkedBroker.Stats now = broker.stats();
-        assertThat(now.heapBytes()).as(now.toString()).isLessThan(100L << 20);
-        assertThat(now.directBytes()).as(now.toString()).isLessThan(48L << 20);
+        assertThat(broker.liveHeapBytes()).isLessThan(100L << 20);
+        assertThat(broker.directBytes()).isLessThan(48L << 20);
         try (Amqp091HostileClient other = Amqp091HostileClient.withChannel(broker.port())) {
             other.send(RawFrames.queueDeclare(1, "", none -> {}, false, false, true));
             other.expect(1, 50, 11);
@@ -135,7 +134,7 @@ class SmallMemoryTest {
         publisher.depth(1, "q");
         Amqp091HostileClient getter = peer(SMALL_RECEIVE_BUFFER);
         flood(getter, many(RawFrames.join(RawFrames.get(1, "q", false), RawFrames.recover(1, true)), 500), 100);
-        assertThat(TrafficProbe.awaitStall(broker, "bytesOut", 200_000).counters()).contains("connections=2,");
+        assertThat(TrafficProbe.awaitStall(broker, "bytesOut", 200_000)).contains("connections=2,");
         assertMemoryBounded();
     }
 
@@ -246,7 +245,7 @@ class SmallMemoryTest {
         for (Thread flood : floods) {
             flood.join();
         }
-        assertThat(broker.stats().directBytes()).isLessThan(48L << 20);
+        assertThat(broker.directBytes()).isLessThan(48L << 20);
     }
 
     /** Netty 4.2.18 stops polling a socket that is half-closed while reads are paused. */
@@ -261,7 +260,7 @@ class SmallMemoryTest {
         last.send(RawFrames.message(1, "", "q", new byte[1], 100));
         last.send(many(RawFrames.message(1, "", "last", new byte[10_000], 100_000), 100));
         last.shutdownOutput();
-        broker.stats();
+        broker.counters(); // a round trip through every event loop
         peers.removeFirst().reset();
         Amqp091HostileClient reader = peer(0);
         reader.send(RawFrames.queuePurge(1, "q", true));

@@ -3,6 +3,7 @@ package io.sluicemq.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
@@ -34,23 +35,22 @@ class TopologyFloodTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final long BUDGET_BYTES = (128 << 20) / 4;
 
-    private static ForkedBroker broker;
+    private static BrokerProcess broker;
 
     @BeforeAll
-    static void start(@TempDir Path data) throws IOException {
-        broker = ForkedBroker.start("-Xmx128m", "-XX:MarkSweepDeadRatio=0", ChildJvm.QUICK_JIT,
-                "-Dhosted.data=" + data);
+    static void start(@TempDir Path data) throws Exception {
+        broker = BrokerProcess.probed(128).jvmOptions("-XX:MarkSweepDeadRatio=0", ChildJvm.QUICK_JIT).data(data).start();
     }
 
     @AfterAll
-    static void stop() throws IOException {
+    static void stop() {
         broker.close();
     }
 
     @AfterEach
     void awaitDeletion() {
         await().atMost(TIMEOUT)
-                .untilAsserted(() -> assertThat(broker.stats().counters()).contains("queues=0,", "bindings=0,"));
+                .untilAsserted(() -> assertThat(broker.counters()).contains("queues=0,", "bindings=0,"));
     }
 
     private static byte[] exclusiveQueue(String name, Consumer<RawArguments> arguments) {
@@ -77,14 +77,14 @@ class TopologyFloodTest {
     void shouldRefuseDefinitionsBeforeTheyExceedTheBudget(String kind, int count) throws IOException {
         try (Amqp091HostileClient flood = Amqp091HostileClient.withChannel(broker.port()).readTimeout(60_000);
                 Amqp091HostileClient bystander = Amqp091HostileClient.withChannel(broker.port())) {
-            long before = broker.stats().heapBytes();
+            long before = broker.liveHeapBytes();
             flood.send(exclusiveQueue("q", none -> {}));
             for (int i = 0; i < count; i++) {
                 flood.send(definition(kind, "n" + i));
             }
 
             assertThat(flood.channelCloseCode(1)).isEqualTo(406);
-            assertThat(broker.stats().heapBytes() - before).isBetween(BUDGET_BYTES / 10, BUDGET_BYTES);
+            assertThat(broker.liveHeapBytes() - before).isBetween(BUDGET_BYTES / 10, BUDGET_BYTES);
             bystander.send(exclusiveQueue("own", none -> {}));
             assertThat(bystander.depth(1, "own")).isZero();
         }
@@ -163,7 +163,7 @@ class TopologyFloodTest {
         try (Amqp091HostileClient owner = Amqp091HostileClient.withChannel(broker.port())) {
             owner.send(exclusiveQueue("q", none -> {}));
             assertThat(owner.depth(1, "q")).isZero();
-            long before = broker.stats().heapBytes();
+            long before = broker.liveHeapBytes();
             for (int i = 0; i < 200; i++) {
                 try (Amqp091HostileClient peer = Amqp091HostileClient.open(broker.port()).channel(2047)) {
                     peer.send(RawFrames.message(2047, "", "q", new byte[1], 1));
@@ -171,7 +171,7 @@ class TopologyFloodTest {
                 }
             }
             await().atMost(TIMEOUT).until(() -> owner.depth(1, "q") == 200);
-            assertThat(broker.stats().heapBytes() - before).isLessThan(200 * 8192);
+            assertThat(broker.liveHeapBytes() - before).isLessThan(200 * 8192);
         }
     }
 }

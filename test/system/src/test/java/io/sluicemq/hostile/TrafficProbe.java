@@ -2,6 +2,7 @@ package io.sluicemq.hostile;
 
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.process.BrokerProcess;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -16,12 +17,15 @@ final class TrafficProbe {
 
     private TrafficProbe() {}
 
-    /** Waits until the listener counter {@code bytesIn} or {@code bytesOut} reaches a minimum and stops growing. */
-    static ForkedBroker.Stats awaitStall(ForkedBroker broker, String counter, long minBytes) {
+    /**
+     * Waits until the listener counter {@code bytesIn} or {@code bytesOut} reaches a minimum and stops growing.
+     * Returns the last counters.
+     */
+    static String awaitStall(BrokerProcess broker, String counter, long minBytes) {
         Pattern value = Pattern.compile(counter + "=(\\d+)");
         List<Long> samples = new ArrayList<>();
-        return await().atMost(Duration.ofSeconds(60)).until(broker::stats, stats -> {
-            long bytes = Long.parseLong(value.matcher(stats.counters()).results().findFirst().orElseThrow().group(1));
+        return await().atMost(Duration.ofSeconds(60)).until(broker::counters, counters -> {
+            long bytes = Long.parseLong(value.matcher(counters).results().findFirst().orElseThrow().group(1));
             samples.add(bytes);
             return bytes >= minBytes && Collections.frequency(samples, bytes) >= UNCHANGED_SAMPLES;
         });

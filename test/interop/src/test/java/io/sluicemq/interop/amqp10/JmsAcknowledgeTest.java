@@ -12,6 +12,7 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TcpProxy;
 import jakarta.jms.Connection;
 import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
@@ -187,12 +188,12 @@ class JmsAcknowledgeTest {
         Connection connection = QpidJmsClient.connect(lab);
         Session session = connection.createSession(Session.CLIENT_ACKNOWLEDGE);
         send(session, queue, "m");
-        try (DisconnectingProxy proxy = DisconnectingProxy.to(lab.broker())) {
+        try (TcpProxy proxy = TcpProxy.to(lab.broker().host(), lab.broker().port())) {
             Connection cut = QpidJmsClient.through(lab, proxy.port());
             lab.closing(cut::close);
             cut.start();
             receive(cut.createSession(Session.CLIENT_ACKNOWLEDGE).createConsumer(queue));
-            proxy.disconnect();
+            proxy.reset();
             Message again = receive(session.createConsumer(queue));
             assertThat(again.getJMSRedelivered()).isTrue();
             assertThat(again.getIntProperty(DELIVERY_COUNT)).isEqualTo(2);

@@ -16,6 +16,7 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TcpProxy;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
 import jakarta.jms.DeliveryMode;
@@ -338,7 +339,7 @@ class JmsConnectionsTest {
     @Spec({"1.0 §2.4.3", "1.0 §4.4.2"})
     void shouldSupportFailoverDuringTransaction(InteropFixture lab) throws Exception {
         Queue queue = QpidJmsClient.queue(lab);
-        try (DisconnectingProxy proxy = DisconnectingProxy.to(lab.broker());
+        try (TcpProxy proxy = TcpProxy.to(lab.broker().host(), lab.broker().port());
                 Connection connection = new JmsConnectionFactory("guest", "guest",
                         "failover:(amqp://127.0.0.1:" + proxy.port() + ")?failover.initialReconnectDelay=10"
                                 + "&failover.reconnectDelay=20&failover.useReconnectBackOff=false")
@@ -346,7 +347,7 @@ class JmsConnectionsTest {
             connection.start();
             Session session = connection.createSession(Session.SESSION_TRANSACTED);
             send(session, queue, "lost with the connection");
-            proxy.disconnect();
+            proxy.reset();
             assertThatThrownBy(() -> {
                 send(session, queue, "in doubt");
                 session.commit();

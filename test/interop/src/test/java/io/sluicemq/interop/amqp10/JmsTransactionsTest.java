@@ -16,6 +16,7 @@ import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
+import io.sluicemq.testkit.TcpProxy;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSException;
@@ -168,14 +169,14 @@ class JmsTransactionsTest {
         Queue to = QpidJmsClient.queue(lab);
         Connection other = QpidJmsClient.connect(lab);
         send(other.createSession(), from, numbers(1, 10));
-        try (DisconnectingProxy proxy = DisconnectingProxy.to(lab.broker())) {
+        try (TcpProxy proxy = TcpProxy.to(lab.broker().host(), lab.broker().port())) {
             Connection connection = QpidJmsClient.through(lab, proxy.port());
             lab.closing(connection::close);
             connection.start();
             Session session = transacted(connection);
             assertThat(texts(session.createConsumer(from), 5)).containsExactly(numbers(1, 5));
             send(session, to, numbers(1, 5));
-            proxy.disconnect();
+            proxy.reset();
             assertThat(texts(other.createSession().createConsumer(from), 10)).containsExactly(numbers(1, 10));
             assertThat(lab.depth(to.getQueueName())).isZero();
             assertThatThrownBy(session::commit).isInstanceOf(JMSException.class);
@@ -331,7 +332,7 @@ class JmsTransactionsTest {
         lab.limit(AddressOptions.match(full.getQueueName()).maxSizeMessages(10).fullPolicy(AddressFullPolicy.BLOCK));
         Connection other = QpidJmsClient.connect(lab);
         send(other.createSession(), full, numbers(1, 8));
-        try (DisconnectingProxy proxy = DisconnectingProxy.to(lab.broker())) {
+        try (TcpProxy proxy = TcpProxy.to(lab.broker().host(), lab.broker().port())) {
             Connection connection = QpidJmsClient.through(lab, proxy.port());
             lab.closing(connection::close);
             connection.start();
@@ -349,7 +350,7 @@ class JmsTransactionsTest {
                 }
             });
             lab.awaitParked(1);
-            proxy.disconnect();
+            proxy.reset();
             committing.join(QpidJmsClient.TIMEOUT_MILLIS);
             assertThat(committing.isAlive()).isFalse();
             lab.awaitParked(0);

@@ -9,7 +9,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
 import com.rabbitmq.client.TrafficListener;
-import io.sluicemq.campaign.HeapMeasuredBroker;
+import io.sluicemq.process.BrokerProcess;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
@@ -41,8 +41,8 @@ class LargePrefetchTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void shouldDeliverEverythingAndConfirmOtherPublishes(boolean persistent) throws Exception {
-        try (HeapMeasuredBroker process = HeapMeasuredBroker.startWithHeap(HEAP_MIB)) {
-            String uri = "amqp://127.0.0.1:" + process.broker().port();
+        try (BrokerProcess process = BrokerProcess.probed(HEAP_MIB).temporaryData().start()) {
+            String uri = "amqp://127.0.0.1:" + process.port();
             ConnectionFactory factory = new ConnectionFactory();
             factory.setUri(uri);
             try (Connection publishing = factory.newConnection()) {
@@ -69,9 +69,9 @@ class LargePrefetchTest {
         int bytes = 32 << 20;
         List<String> queues = List.of("a", "b", "c", "d", "e");
         Semaphore resume = new Semaphore(0);
-        try (HeapMeasuredBroker process = HeapMeasuredBroker.startWithHeap(128)) {
+        try (BrokerProcess process = BrokerProcess.probed(128).temporaryData().start()) {
             ConnectionFactory factory = new ConnectionFactory();
-            factory.setUri("amqp://127.0.0.1:" + process.broker().port());
+            factory.setUri("amqp://127.0.0.1:" + process.port());
             factory.setAutomaticRecoveryEnabled(false);
             try (Connection connection = factory.newConnection()) {
                 Channel channel = connection.createChannel();

@@ -13,6 +13,7 @@ import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.interop.xa.XaQueues;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.http.ApiJson;
+import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.server.SluiceMQ;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -61,10 +62,10 @@ class ClusterFailoverTest {
         try (var _ = SluiceMQ.builder().port(cluster.port("a")).data(cluster.data("a")).start()) {
             publish(cluster.connect("a").createChannel(), "converted", "from a single broker");
         }
-        ForkedClusterNode leader = cluster.fork("a");
+        BrokerProcess leader = cluster.fork("a");
         cluster.start("b");
         cluster.start("c");
-        leader.init();
+        leader.initCluster();
         Channel setup = cluster.connect("a").createChannel();
         List<ReconnectingClient.ConfirmedSend> clients = new ArrayList<>();
         for (ReconnectingClient client : ReconnectingClient.values()) {
@@ -90,10 +91,10 @@ class ClusterFailoverTest {
     @Test
     @Tag("extended")
     void shouldKeepAPreparedXaBranchAfterTheLeaderIsKilled() throws Exception {
-        ForkedClusterNode leader = cluster.fork("a");
+        BrokerProcess leader = cluster.fork("a");
         cluster.start("b");
         cluster.start("c");
-        leader.init();
+        leader.initCluster();
         cluster.connect("a");
         Xid xid = XaQueues.prepare(cluster.port("a"));
         assertThat(leader.leader()).isEqualTo("a");
@@ -107,11 +108,8 @@ class ClusterFailoverTest {
     @Test
     void shouldCompleteNothingWhileBothFollowersArePaused() throws Exception {
         cluster.clusterKeys = "election-timeout: 5s,";
-        List<ForkedClusterNode> followers = List.of(cluster.fork("b"), cluster.fork("c"));
+        List<BrokerProcess> followers = List.of(cluster.fork("b"), cluster.fork("c"));
         SluiceMQ leader = cluster.start("a");
-        for (ForkedClusterNode follower : followers) {
-            follower.leader();
-        }
         cluster.admin("a").init();
         Connection connection = cluster.connect("a");
         Channel publisher = connection.createChannel();
@@ -123,8 +121,8 @@ class ClusterFailoverTest {
         Map<String, Callable<?>> operations = durableOperations(connection);
         Channel bystander = cluster.connect("a").createChannel();
 
-        for (ForkedClusterNode follower : followers) {
-            follower.signal("STOP");
+        for (BrokerProcess follower : followers) {
+            follower.jvm().signal("STOP");
         }
         publisher.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, new byte[1]);
         Map<String, Future<?>> outcomes = new LinkedHashMap<>();
@@ -145,8 +143,8 @@ class ClusterFailoverTest {
                 .untilAsserted(
                         () -> assertThat(why("a")).contains("no quorum", "b is unreachable", "c is unreachable"));
 
-        for (ForkedClusterNode follower : followers) {
-            follower.signal("CONT");
+        for (BrokerProcess follower : followers) {
+            follower.jvm().signal("CONT");
         }
         ReconnectingClient.QPID_JMS.connect(cluster).send("resumed", 0);
         assertThat(drain(cluster.connect("a").createChannel(), "q")).startsWith("confirmed");

@@ -2,7 +2,6 @@ package io.sluicemq.interop.cluster;
 
 import static org.awaitility.Awaitility.await;
 
-import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Address;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
@@ -11,7 +10,9 @@ import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.testkit.ChildJvm;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -112,8 +113,12 @@ final class InteropCluster {
         return node(node);
     }
 
-    ForkedClusterNode fork(String node) throws IOException {
-        return closing(new ForkedClusterNode(writeConfig(node)));
+    BrokerProcess fork(String node) throws IOException, InterruptedException {
+        return closing(BrokerProcess.probed(512)
+                .jvmOptions(ChildJvm.QUICK_JIT)
+                .config(Files.readString(writeConfig(node)))
+                .configuredPort()
+                .start());
     }
 
     /** Starts all nodes in this JVM and creates the cluster on the first. */

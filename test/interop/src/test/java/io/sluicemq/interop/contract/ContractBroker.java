@@ -1,8 +1,8 @@
 package io.sluicemq.interop.contract;
 
 import com.rabbitmq.client.Channel;
-import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -64,6 +64,6 @@ final class ContractBroker implements AutoCloseable {
     @Override
     public void close() throws IOException {
         stop();
-        EmbeddedBroker.delete(directory);
+        FileTrees.delete(directory);
     }
 }

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import ch.qos.logback.classic.Level;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.bridge.BridgeState;
-import io.sluicemq.interop.amqp10.DisconnectingProxy;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.TcpProxy;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -178,13 +178,13 @@ class LinkFailureTest extends LinkedBrokers {
 
     /** Returns a disconnected broker that has sent five messages, which {@code b} has stored. */
     private Node loseAcknowledgements(Node b, String keys) throws Exception {
-        DisconnectingProxy proxy = closing(DisconnectingProxy.to("127.0.0.1", b.port()));
+        TcpProxy proxy = closing(TcpProxy.to(b.port()));
         Node a = start("a", entry("bridges", proxy.port(), "queues: [q], forward: always" + keys));
         eventually(() -> assertThat(a.status().links()).anyMatch(link -> link.credit() >= 5));
         proxy.discardResponses(true);
         a.publish("q", 0, 5);
         b.awaitReady("q", 5);
-        proxy.disconnect();
+        proxy.reset();
         return a;
     }
 
@@ -193,13 +193,13 @@ class LinkFailureTest extends LinkedBrokers {
     void shouldForwardExactlyOnceAcrossDisconnections(boolean bridge) throws Exception {
         Node a = start("a", "").declare("q");
         Node b = start("b", "").declare("q");
-        DisconnectingProxy proxy = closing(DisconnectingProxy.to("127.0.0.1", (bridge ? b : a).port()));
+        TcpProxy proxy = closing(TcpProxy.to((bridge ? b : a).port()));
         (bridge ? a : b).reload(entry(bridge ? "bridges" : "federations", proxy.port(), "queues: [q]"));
         Subscriber subscriber = new Subscriber(b.channel, new LinkedBlockingQueue<>());
         b.channel.basicConsume("q", true, (tag, delivery) -> {
             subscriber.received().add(ByteBuffer.wrap(delivery.getBody()).getInt());
             if (subscriber.received().size() % 100 == 1) {
-                proxy.disconnect();
+                proxy.reset();
             }
         }, tag -> {});
 

@@ -3,9 +3,9 @@ package io.sluicemq.interop.openwire;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.interop.amqp10.DisconnectingProxy;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.testkit.TcpProxy;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Queue;
@@ -25,12 +25,12 @@ import org.junit.jupiter.api.Test;
 
 @DisabledOnRabbitMq("OpenWire")
 class OpenWireFailoverTest extends OpenWireTestBase {
-    private DisconnectingProxy proxy;
+    private TcpProxy proxy;
     private ActiveMQConnection connection;
 
     @BeforeEach
     void connectThroughProxy() throws Exception {
-        proxy = DisconnectingProxy.to(lab.broker().host(), lab.broker().port());
+        proxy = TcpProxy.to(lab.broker().host(), lab.broker().port());
         connection = connectTo("failover:(tcp://127.0.0.1:" + proxy.port() + ")?jms.clientID=" + lab.name("client")
                 + "&jms.redeliveryPolicy.initialRedeliveryDelay=0");
         lab.closing(proxy);
@@ -49,7 +49,7 @@ class OpenWireFailoverTest extends OpenWireTestBase {
         InteropFixture.until("stored", () -> lab.depth(queue) == 1);
 
         proxy.discardResponses(false);
-        proxy.disconnect();
+        proxy.reset();
 
         sent.get();
         producer.send(session.createTextMessage("next"));
@@ -68,7 +68,7 @@ class OpenWireFailoverTest extends OpenWireTestBase {
         expect(consumer, "1", "2");
         send(session, out, "rolled back");
 
-        proxy.disconnect();
+        proxy.reset();
 
         send(plain, in, "3");
         expect(consumer, "3");

@@ -15,9 +15,10 @@ import com.arjuna.ats.internal.jta.transaction.arjunacore.TransactionManagerImpl
 import com.arjuna.ats.jta.common.jtaPropertyManager;
 import com.arjuna.ats.jta.recovery.XAResourceRecoveryHelper;
 import com.arjuna.common.internal.util.propertyservice.BeanPopulator;
-import io.sluicemq.hostile.ForkedBroker;
 import io.sluicemq.interop.contract.XaClient;
 import io.sluicemq.interop.contract.XaWorker;
+import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.testkit.ChildJvm;
 import jakarta.transaction.RollbackException;
 import jakarta.transaction.TransactionManager;
 import java.nio.file.Path;
@@ -70,7 +71,7 @@ class NarayanaRecoveryTest {
     @TempDir
     Path data;
 
-    private ForkedBroker broker;
+    private BrokerProcess broker;
 
     @BeforeAll
     static void configureNarayana(@TempDir Path log) throws Exception {
@@ -102,7 +103,7 @@ class NarayanaRecoveryTest {
 
     @BeforeEach
     void startBroker() throws Exception {
-        broker = ForkedBroker.start("-Xmx256m", "-XX:TieredStopAtLevel=1", "-Dhosted.data=" + data);
+        broker = BrokerProcess.serve(ChildJvm.newLog(), "--data", data.toString());
     }
 
     @AfterEach
@@ -148,7 +149,7 @@ class NarayanaRecoveryTest {
             } else {
                 assertThatThrownBy(manager::commit).isInstanceOf(RollbackException.class);
             }
-            assertThat(broker.alive()).isFalse();
+            assertThat(broker.isAlive()).isFalse();
             worker.abandon();
 
             stopBroker();
@@ -177,7 +178,7 @@ class NarayanaRecoveryTest {
     }
 
     /** After the kill, calls fail at once instead of after the client's own timeouts. */
-    private record KillingResource(ForkedBroker broker, Phase phase, XAResource target) implements XAResource {
+    private record KillingResource(BrokerProcess broker, Phase phase, XAResource target) implements XAResource {
 
         private void reach(Phase current) throws XAException {
             if (current == phase) {
@@ -187,7 +188,7 @@ class NarayanaRecoveryTest {
         }
 
         private void requireBroker() throws XAException {
-            if (!broker.alive()) {
+            if (!broker.isAlive()) {
                 throw new XAException(XAException.XAER_RMFAIL);
             }
         }

@@ -5,11 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.cli.admin.XaCommand;
-import io.sluicemq.dist.Main;
 import io.sluicemq.interop.contract.XaClient;
 import io.sluicemq.interop.contract.XaWorker;
+import io.sluicemq.process.BrokerJvm;
 import io.sluicemq.server.SluiceMQ;
-import io.sluicemq.testkit.ChildJvm;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
@@ -96,7 +95,7 @@ class XaOperationsTest {
     }
 
     private static String run(String... arguments) throws Exception {
-        Process process = ChildJvm.builder(List.of(), Main.class, List.of(arguments)).redirectErrorStream(true).start();
+        Process process = new ProcessBuilder(BrokerJvm.command(arguments)).redirectErrorStream(true).start();
         String output = new String(process.getInputStream().readAllBytes(), ISO_8859_1);
         assertThat(process.waitFor()).as(output).isZero();
         return output;

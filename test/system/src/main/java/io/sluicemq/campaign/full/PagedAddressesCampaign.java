@@ -7,12 +7,10 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.DefaultConsumer;
 import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.campaign.BrokerUnderTest;
-import io.sluicemq.campaign.HeapMeasuredBroker;
+import io.sluicemq.process.BrokerProcess;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.ByteBuffer;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeoutException;
@@ -66,9 +64,10 @@ public final class PagedAddressesCampaign implements Callable<Integer> {
     }
 
     private boolean run(boolean persistent) throws IOException, TimeoutException, InterruptedException {
-        Map<String, Long> settings = Map.of(PAGED, limitMib * MIB);
-        try (HeapMeasuredBroker process = HeapMeasuredBroker.start(settings);
-                Connection connection = connect(process.broker())) {
+        String config = "address-settings: [{match: %s, max-size-bytes: %dMiB, address-full-policy: page}]"
+                .formatted(PAGED, limitMib);
+        try (BrokerProcess process = BrokerProcess.probed(1024).config(config).temporaryData().start();
+                Connection connection = connect(process)) {
             Channel channel = connection.createChannel();
             for (String queue : new String[] {PAGED, PLAIN, OTHER}) {
                 channel.queueDeclare(queue, true, false, false, null);
@@ -80,10 +79,10 @@ public final class PagedAddressesCampaign implements Callable<Integer> {
             publish(connection, PLAIN, few, persistent);
             plainDrain = Math.max(plainDrain, drain(connection, PLAIN, few));
             double otherAlone = otherRate(connection, OTHER_NANOS);
-            long heapBefore = process.heapBytes();
+            long heapBefore = process.liveHeapBytes();
             long residentBefore = process.residentBytes();
             double published = publish(connection, PAGED, messages, persistent);
-            long heapAfter = process.heapBytes();
+            long heapAfter = process.liveHeapBytes();
             long residentAfter = process.residentBytes();
             double otherBeside = otherRate(connection, OTHER_NANOS);
             double drain = drain(connection, PAGED, messages);
@@ -101,9 +100,9 @@ public final class PagedAddressesCampaign implements Callable<Integer> {
         }
     }
 
-    private static Connection connect(BrokerUnderTest broker) throws IOException, TimeoutException {
+    private static Connection connect(BrokerProcess broker) throws IOException, TimeoutException {
         ConnectionFactory factory = new ConnectionFactory();
-        factory.setHost(broker.host());
+        factory.setHost("127.0.0.1");
         factory.setPort(broker.port());
         return factory.newConnection();
     }

@@ -3,7 +3,7 @@ package io.sluicemq.campaign.many;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.campaign.HeapMeasuredBroker;
+import io.sluicemq.process.BrokerProcess;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.net.URI;
@@ -88,13 +88,13 @@ public final class ManyQueuesCampaign implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        try (HeapMeasuredBroker broker = HeapMeasuredBroker.startWithHttp()) {
+        try (BrokerProcess broker = BrokerProcess.probed(1024).http().start()) {
             ConnectionFactory factory = new ConnectionFactory();
             factory.setHost("127.0.0.1");
-            factory.setPort(broker.broker().port());
+            factory.setPort(broker.port());
             declare(factory);
             out.printf("%,d queues; %,d bytes per message%n", queues, bytes);
-            URI base = URI.create("http://127.0.0.1:" + broker.httpPort());
+            URI base = broker.httpUri();
             List<Double> ratios = new ArrayList<>();
             try (BackgroundTraffic flow = new BackgroundTraffic(factory, bytes, inFlight)) {
                 round(flow, base, false);

@@ -55,7 +55,7 @@ final class JmsProtocolDriver implements ProtocolDriver, CompletionListener {
 
     static ConnectionFactory factory(ClientProtocol protocol, int port, String virtualHost, int prefetch) {
         String address = "://127.0.0.1:" + port;
-        boolean defaultHost = virtualHost.equals(SmallHeapBroker.DEFAULT_HOST);
+        boolean defaultHost = virtualHost.equals(WorkloadRunner.DEFAULT_HOST);
         String prefetchOption = prefetch == DEFAULT_PREFETCH
                 ? ""
                 : "&jms.prefetchPolicy.all=" + (prefetch == UNLIMITED_PREFETCH ? MAX_CREDIT : prefetch);

@@ -2,6 +2,7 @@ package io.sluicemq.campaign.noisy;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
+import io.sluicemq.process.BrokerProcess;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -93,7 +94,7 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
     private void runScenario(WorkloadRunner runner, NoisyScenario scenario) throws Exception {
         for (ClientProtocol protocol : scenario.protocols()) {
             if (protocols == null || protocols.contains(protocol)) {
-                try (SmallHeapBroker broker = scenario.startBroker()) {
+                try (BrokerProcess broker = scenario.startBroker()) {
                     String replayOptions = "--scenario " + scenario + " --protocol " + protocol;
                     report(scenario + " over " + protocol, replayOptions, () -> {
                         Duration latency = runner.run(broker, clients -> scenario.run(clients, protocol));
@@ -109,7 +110,7 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
 
     /** The workloads share one broker, so that leaks accumulate. */
     private void runSeedsUntilFailure(WorkloadRunner runner) throws Exception {
-        try (SmallHeapBroker broker = new SmallHeapBroker(HEAP_MEBIBYTES, "")) {
+        try (BrokerProcess broker = WorkloadRunner.broker(HEAP_MEBIBYTES, "").start()) {
             List<String> history = new ArrayList<>();
             while (passed + failed < workloads) {
                 int listed = Math.min(passed + failed, firstSeeds.size() - 1);
@@ -128,9 +129,9 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
         }
     }
 
-    private static void awaitMemoryRelease(SmallHeapBroker broker, WorkloadClients clients, Duration timeout)
+    private static void awaitMemoryRelease(BrokerProcess broker, WorkloadClients clients, Duration timeout)
             throws IOException {
-        for (long bytes = broker.accountedBytes(); Math.abs(bytes) > IDLE_BYTES; bytes = broker.accountedBytes()) {
+        for (long bytes = broker.messageBytes(); Math.abs(bytes) > IDLE_BYTES; bytes = broker.messageBytes()) {
             WorkloadClients.check(clients.idleTime().compareTo(timeout) < 0,
                     bytes + " bytes of message memory remain after the queues were deleted");
         }

@@ -1,5 +1,6 @@
 package io.sluicemq.campaign.noisy;
 
+import io.sluicemq.process.BrokerProcess;
 import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
@@ -49,8 +50,8 @@ enum NoisyScenario {
         return protocols;
     }
 
-    SmallHeapBroker startBroker() throws IOException {
-        return new SmallHeapBroker(heapMebibytes, config);
+    BrokerProcess startBroker() throws IOException, InterruptedException {
+        return WorkloadRunner.broker(heapMebibytes, config).start();
     }
 
     void run(WorkloadClients clients, ClientProtocol protocol) throws Exception {

@@ -3,6 +3,7 @@ package io.sluicemq.campaign.noisy;
 import io.sluicemq.campaign.noisy.ProtocolDriver.Outcome;
 import io.sluicemq.campaign.noisy.ProtocolDriver.ReceivedMessage;
 import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
+import io.sluicemq.testkit.TcpProxy;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -157,7 +158,8 @@ final class RandomNoisyWorkload {
     }
 
     private void runKilledClient(boolean producer) throws Exception {
-        ConnectionResetProxy proxy = new ConnectionResetProxy(clients.broker().port(), plan.killAfterBytes(), clients);
+        TcpProxy proxy = TcpProxy.to(clients.broker().port());
+        proxy.resetAfter(plan.killAfterBytes());
         ClientProtocol protocol = producer ? plan.producerProtocol() : plan.consumerProtocol();
         SessionMode mode = producer ? producerMode() : SessionMode.CLIENT_ACK;
         // The proxy closes first, so that the broker never sees an orderly close.
@@ -172,7 +174,7 @@ final class RandomNoisyWorkload {
                     receiveWithoutAcknowledging(driver);
                 }
             } catch (Exception e) {
-                if (!proxy.hasDisconnected()) {
+                if (!proxy.hasReachedLimit()) {
                     throw e;
                 }
             }

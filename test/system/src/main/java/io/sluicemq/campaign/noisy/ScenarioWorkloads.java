@@ -252,7 +252,7 @@ record ScenarioWorkloads(WorkloadClients clients, ClientProtocol protocol) {
     private boolean isBlocked(CountDownLatch done, String holder) throws InterruptedException {
         Pattern explanation = Pattern.compile("\"holders\":\\[[^]]*" + holder);
         while (!done.await(500, TimeUnit.MILLISECONDS)) {
-            if (clients.idleTime().compareTo(BLOCKED_AFTER) > 0 && explanation.matcher(clients.broker().why()).find()) {
+            if (clients.idleTime().compareTo(BLOCKED_AFTER) > 0 && explanation.matcher(clients.why()).find()) {
                 return true;
             }
         }

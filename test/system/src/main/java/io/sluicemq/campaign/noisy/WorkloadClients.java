@@ -3,6 +3,8 @@ package io.sluicemq.campaign.noisy;
 import com.rabbitmq.client.Channel;
 import io.sluicemq.campaign.noisy.ProtocolDriver.ReceivedMessage;
 import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
+import io.sluicemq.process.BrokerProcess;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -20,7 +22,7 @@ final class WorkloadClients implements AutoCloseable {
         void run() throws Exception;
     }
 
-    private final SmallHeapBroker broker;
+    private final BrokerProcess broker;
     private final String virtualHost;
     private final List<ProtocolDriver> drivers = new CopyOnWriteArrayList<>();
     private final List<Thread> threads = new CopyOnWriteArrayList<>();
@@ -29,13 +31,22 @@ final class WorkloadClients implements AutoCloseable {
     private volatile long lastProgressNanos = System.nanoTime();
     private Channel topology;
 
-    WorkloadClients(SmallHeapBroker broker, String virtualHost) {
+    WorkloadClients(BrokerProcess broker, String virtualHost) {
         this.broker = broker;
         this.virtualHost = virtualHost;
     }
 
-    SmallHeapBroker broker() {
+    BrokerProcess broker() {
         return broker;
+    }
+
+    /** Returns the response of {@code /api/why}, or the reason that there is none. */
+    String why() {
+        try {
+            return broker.httpGet("/api/why");
+        } catch (IOException e) {
+            return "unavailable: " + e;
+        }
     }
 
     String virtualHost() {

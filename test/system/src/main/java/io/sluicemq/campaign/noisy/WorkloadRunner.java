@@ -1,5 +1,6 @@
 package io.sluicemq.campaign.noisy;
 
+import io.sluicemq.process.BrokerProcess;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -20,8 +21,24 @@ record WorkloadRunner(Duration maxLatency, Duration standstillTimeout, List<Clie
 
     private static final int CHECK_MILLIS = 100;
 
+    static final String DEFAULT_HOST = "/";
+    private static final String OTHER_HOST = "other";
+
+    /** A system property with further JVM options for the broker, separated by spaces. */
+    private static final String OPTIONS_PROPERTY = "noisy.broker.options";
+
     interface NoisyWorkload {
         void run(WorkloadClients clients) throws Exception;
+    }
+
+    /** Describes a broker with the bystanders' virtual hosts. {@code config} is YAML and may be empty. */
+    static BrokerProcess.Builder broker(int heapMebibytes, String config) throws IOException {
+        // A fixed loop count makes a seed comparable between machines.
+        return BrokerProcess.probed(heapMebibytes)
+                .config("io-threads: 2\nvirtual-hosts: [" + DEFAULT_HOST + ", " + OTHER_HOST + "]\n" + config)
+                .jvmOptions(System.getProperty(OPTIONS_PROPERTY) instanceof String extra ? extra.split(" +") : new String[0])
+                .temporaryData()
+                .http();
     }
 
     /**
@@ -29,12 +46,12 @@ record WorkloadRunner(Duration maxLatency, Duration standstillTimeout, List<Clie
      *
      * @throws IllegalStateException with the broker's diagnostics if the workload fails; the broker is then killed
      */
-    Duration run(SmallHeapBroker broker, NoisyWorkload workload) throws IOException, InterruptedException {
+    Duration run(BrokerProcess broker, NoisyWorkload workload) throws IOException, InterruptedException {
         List<BystanderClient> bystanders = new CopyOnWriteArrayList<>();
         CountDownLatch done = new CountDownLatch(1);
-        try (WorkloadClients sameHost = new WorkloadClients(broker, SmallHeapBroker.DEFAULT_HOST);
-                WorkloadClients otherHost = new WorkloadClients(broker, SmallHeapBroker.OTHER_HOST);
-                WorkloadClients noisy = new WorkloadClients(broker, SmallHeapBroker.DEFAULT_HOST)) {
+        try (WorkloadClients sameHost = new WorkloadClients(broker, DEFAULT_HOST);
+                WorkloadClients otherHost = new WorkloadClients(broker, OTHER_HOST);
+                WorkloadClients noisy = new WorkloadClients(broker, DEFAULT_HOST)) {
             noisy.start(() -> {
                 for (ClientProtocol protocol : protocols) {
                     bystanders.add(new BystanderClient(protocol, sameHost));
@@ -54,9 +71,9 @@ record WorkloadRunner(Duration maxLatency, Duration standstillTimeout, List<Clie
                         .filter(Objects::nonNull).findFirst().orElse(null);
                 String violation = cause != null ? "a client failed: " + cause : findTimeout(bystanders, noisy);
                 if (violation != null) {
-                    String why = broker.why();
+                    String why = noisy.why();
                     String report = (broker.isAlive() ? violation : "the broker exited") + "\nwhy: " + why
-                            + "\nbroker log:\n" + broker.logTail();
+                            + "\nbroker log:\n" + broker.jvm().logTail();
                     // Clients that are blocked in a socket write cannot close while the broker runs.
                     broker.kill();
                     throw new IllegalStateException(report, cause);

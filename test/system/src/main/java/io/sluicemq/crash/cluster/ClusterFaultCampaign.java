@@ -1,8 +1,8 @@
 package io.sluicemq.crash.cluster;
 
-import io.sluicemq.crash.CrashCampaign;
-import io.sluicemq.crash.KillableBrokerProcess;
+import io.sluicemq.process.BrokerJvm;
 import io.sluicemq.testkit.ClusterHistory;
+import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -87,20 +87,20 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
             return 1;
         }
         out.println(rounds + " rounds: nothing confirmed was lost and nothing uncommitted was delivered.");
-        CrashCampaign.delete(directory);
+        FileTrees.delete(directory);
         return 0;
     }
 
     private void start(ClusterProcesses cluster, HistoryWorkload workload, Random random, Path cache)
             throws IOException, InterruptedException {
-        List<String> cached = KillableBrokerProcess.uncachedCommand("-XX:AOTCache=" + cache);
+        List<String> cached = BrokerJvm.uncachedCommand("-XX:AOTCache=" + cache);
         boolean train = !Files.exists(cache) && (aotCache != null || rounds >= ROUNDS_FOR_TRAINING);
         if (train) {
-            cluster.useCommand(KillableBrokerProcess.uncachedCommand("-XX:AOTCacheOutput=" + cache));
+            cluster.useCommand(BrokerJvm.uncachedCommand("-XX:AOTCacheOutput=" + cache));
             cluster.start("b");
-            cluster.useCommand(KillableBrokerProcess.uncachedCommand());
+            cluster.useCommand(BrokerJvm.uncachedCommand());
         } else {
-            cluster.useCommand(Files.exists(cache) ? cached : KillableBrokerProcess.command());
+            cluster.useCommand(Files.exists(cache) ? cached : BrokerJvm.command());
         }
         cluster.startAll();
         cluster.initialize();

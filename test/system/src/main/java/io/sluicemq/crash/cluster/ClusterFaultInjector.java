@@ -3,6 +3,7 @@ package io.sluicemq.crash.cluster;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.sluicemq.crash.CrashCampaign;
+import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -165,7 +166,7 @@ final class ClusterFaultInjector {
         if (fault == ClusterFault.CORRUPT) {
             corrupt(data);
         } else {
-            CrashCampaign.delete(data);
+            FileTrees.delete(data);
         }
         if (restore) {
             Files.move(copy, data);

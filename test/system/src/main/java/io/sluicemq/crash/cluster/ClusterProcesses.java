@@ -3,6 +3,7 @@ package io.sluicemq.crash.cluster;
 import io.sluicemq.management.AdminRequestFailedException;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminSocketUnreachableException;
+import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.ClusterHistory;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -42,9 +43,8 @@ final class ClusterProcesses implements AutoCloseable {
     final PartitionableNetwork network = new PartitionableNetwork();
 
     private final Path directory;
-    private final Map<String, Process> processes = new ConcurrentHashMap<>();
+    private final Map<String, ChildJvm> processes = new ConcurrentHashMap<>();
     private final AtomicReference<Throwable> violation = new AtomicReference<>();
-    private final Thread shutdownHook = new Thread(() -> processes.keySet().forEach(this::kill));
 
     /** Below the ephemeral range, so that no outgoing connection takes the port of a stopped node. */
     private final int firstPort = new Random()
@@ -73,7 +73,6 @@ final class ClusterProcesses implements AutoCloseable {
             Files.writeString(config(node), config);
         }
         Files.writeString(config(REMOTE), COMMON_SETTINGS);
-        Runtime.getRuntime().addShutdownHook(shutdownHook);
     }
 
     private int route(String from, String to, int offset) throws IOException {
@@ -97,8 +96,8 @@ final class ClusterProcesses implements AutoCloseable {
         return directory.resolve(node + ".yaml");
     }
 
-    ProcessHandle process(String node) {
-        return processes.get(node).toHandle();
+    ChildJvm process(String node) {
+        return processes.get(node);
     }
 
     Path data(String node) {
@@ -125,7 +124,7 @@ final class ClusterProcesses implements AutoCloseable {
             line.addAll(List.of("serve", "--config", config(node).toString()));
             line.addAll(List.of("--data", data(node).toString(), "--port", Integer.toString(port(node))));
             var output = ProcessBuilder.Redirect.appendTo(log(node).toFile());
-            processes.put(node, new ProcessBuilder(line).redirectErrorStream(true).redirectOutput(output).start());
+            processes.put(node, ChildJvm.start(new ProcessBuilder(line).redirectOutput(output), log(node)));
         }
     }
 
@@ -151,23 +150,22 @@ final class ClusterProcesses implements AutoCloseable {
     }
 
     void kill(String node) {
-        if (processes.remove(node) instanceof Process process) {
-            process.destroyForcibly().onExit().join();
+        if (processes.remove(node) instanceof ChildJvm process) {
+            process.close();
         }
     }
 
     /** Sends SIGTERM and waits for a clean exit. */
-    void stop(String node) throws InterruptedException {
-        Process process = processes.get(node);
-        process.destroy();
-        boolean exited = process.waitFor(TIMEOUT.multipliedBy(3)); // it may be writing an AOT cache
-        ClusterHistory.check(exited && process.exitValue() == 0, "no clean shutdown", node);
+    void stop(String node) throws IOException, InterruptedException {
+        ChildJvm process = processes.get(node);
+        process.terminate();
+        boolean exited = process.awaitExit(TIMEOUT.multipliedBy(3)); // it may be writing an AOT cache
+        ClusterHistory.check(exited && process.exitCode() == 0, "no clean shutdown", node);
         processes.remove(node);
     }
 
     void signal(String node, String signal) throws IOException, InterruptedException {
-        String kill = "kill -" + signal + " " + processes.get(node).pid();
-        ClusterHistory.check(new ProcessBuilder("sh", "-c", kill).start().waitFor() == 0, "command failed", kill);
+        processes.get(node).signal(signal);
     }
 
     JsonNode status(String node) throws IOException {
@@ -242,7 +240,6 @@ final class ClusterProcesses implements AutoCloseable {
     @Override
     public void close() throws IOException {
         processes.keySet().forEach(this::kill);
-        Runtime.getRuntime().removeShutdownHook(shutdownHook);
         network.close();
     }
 }

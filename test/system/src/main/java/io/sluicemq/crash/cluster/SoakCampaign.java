@@ -1,8 +1,8 @@
 package io.sluicemq.crash.cluster;
 
-import io.sluicemq.crash.CrashCampaign;
-import io.sluicemq.crash.KillableBrokerProcess;
+import io.sluicemq.process.BrokerJvm;
 import io.sluicemq.testkit.ClusterHistory;
+import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -76,7 +76,7 @@ public final class SoakCampaign implements Callable<Integer> {
             return 1;
         }
         System.out.println("Nothing confirmed was lost; heap, direct memory, file descriptors and disk stayed flat.");
-        CrashCampaign.delete(directory);
+        FileTrees.delete(directory);
         return 0;
     }
 
@@ -91,7 +91,7 @@ public final class SoakCampaign implements Callable<Integer> {
         for (String node : ClusterProcesses.NODES) {
             Files.writeString(cluster.config(node), bridge, StandardOpenOption.APPEND);
         }
-        cluster.useCommand(KillableBrokerProcess.uncachedCommand(ResourceSample.JVM_OPTIONS.toArray(String[]::new)));
+        cluster.useCommand(BrokerJvm.uncachedCommand(ResourceSample.JVM_OPTIONS.toArray(String[]::new)));
         cluster.start(ClusterProcesses.REMOTE);
         cluster.startAll();
         cluster.initialize();
@@ -141,7 +141,7 @@ public final class SoakCampaign implements Callable<Integer> {
 
     private void sample(ClusterProcesses cluster, String node, String role, int round, Instant start)
             throws IOException, InterruptedException {
-        ProcessHandle process = cluster.process(node);
+        ProcessHandle process = ProcessHandle.of(cluster.process(node).pid()).orElseThrow();
         ResourceSample sample = ResourceSample.take(round, role, process.pid(), cluster.data(node));
         samples.add(sample);
         System.out.printf("%6.1f  %-6s  %-8s  %10.1f  %8.1f  %10.1f  %11.0f  %8.1f%n",

@@ -1,16 +1,11 @@
 package io.sluicemq.hostile.large;
 
-import io.sluicemq.hostile.ForkedBroker;
 import io.sluicemq.hostile.large.MixedSizeClient.Protocol;
+import io.sluicemq.process.BrokerProcess;
 import java.io.IOException;
 import java.io.PrintStream;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -25,8 +20,8 @@ public final class LargeMessageCampaign implements Callable<Integer> {
     private static final double MIN_RATE_RATIO = 0.9;
     private static final int MIB = 1 << 20;
 
-    @Option(names = "--heap", defaultValue = "256m", description = "The broker's -Xmx (default: ${DEFAULT-VALUE}).")
-    private String heap;
+    @Option(names = "--heap-mib", defaultValue = "256", description = "The broker's heap (default: ${DEFAULT-VALUE}).")
+    private int heapMib;
 
     @Option(names = "--mib", defaultValue = "100",
             description = "Size of a large message in MiB (default: ${DEFAULT-VALUE}).")
@@ -71,15 +66,9 @@ public final class LargeMessageCampaign implements Callable<Integer> {
         return ok ? 0 : 1;
     }
 
-    private ForkedBroker start(Path data) throws IOException {
-        List<String> all = new ArrayList<>(flags);
-        all.addAll(List.of("-Xmx" + heap, "-Dhosted.data=" + data));
-        return ForkedBroker.start(all.toArray(String[]::new));
-    }
-
     private boolean measure(Protocol protocol, boolean durable, boolean shared) throws Exception {
-        Path data = Files.createTempDirectory("large-messages-");
-        try (ForkedBroker broker = start(data);
+        try (BrokerProcess broker =
+                BrokerProcess.probed(heapMib).jvmOptions(flags.toArray(String[]::new)).temporaryData().start();
                 MixedSizeClient first = protocol.open(broker.port());
                 MixedSizeClient second = shared ? first : protocol.open(broker.port());
                 SmallMessageSender small = new SmallMessageSender(rate)) {
@@ -104,8 +93,6 @@ public final class LargeMessageCampaign implements Callable<Integer> {
                             protocol, durable ? "durable" : "transient",
                             shared ? "the same connection" : "another connection"),
                     transferred, alone, in, out);
-        } finally {
-            delete(data);
         }
     }
 
@@ -147,13 +134,5 @@ public final class LargeMessageCampaign implements Callable<Integer> {
                 when,
                 stats.rate(), stats.rate() / alone.rate(), stats.ratios(alone), stats.latencyMillis(0.5),
                 stats.latencyMillis(0.99), stats.latencyMillis(1));
-    }
-
-    private static void delete(Path directory) throws IOException {
-        try (Stream<Path> files = Files.walk(directory)) {
-            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(file);
-            }
-        }
     }
 }

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
+import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.testkit.ChildJvm;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -32,7 +32,7 @@ class NoisyNeighbourCampaignTest {
     /** Only the full campaign includes the other protocols. */
     private static final List<ClientProtocol> PROTOCOLS = List.of(ClientProtocol.AMQP091, ClientProtocol.AMQP10);
 
-    private static SmallHeapBroker broker;
+    private static BrokerProcess broker;
 
     enum MessageState {
         READY,
@@ -44,13 +44,13 @@ class NoisyNeighbourCampaignTest {
     }
 
     @BeforeAll
-    static void startBroker() throws IOException {
+    static void startBroker() throws Exception {
         // Without the last option, a full collection leaves some garbage in place.
-        broker = new SmallHeapBroker(128, "", ChildJvm.QUICK_JIT, "-XX:MarkSweepDeadRatio=0");
+        broker = WorkloadRunner.broker(128, "").jvmOptions(ChildJvm.QUICK_JIT, "-XX:MarkSweepDeadRatio=0").start();
     }
 
     @AfterAll
-    static void stopBroker() throws IOException {
+    static void stopBroker() {
         broker.close();
     }
 
@@ -71,9 +71,9 @@ class NoisyNeighbourCampaignTest {
             createMessages(clients, state, protocol, template, count, bodyBytes);
 
             // Paging may still be in progress, so the heap is measured between two readings.
-            long before = broker.accountedBytes();
+            long before = broker.messageBytes();
             long live = broker.liveHeapBytes() - baseline;
-            long after = broker.accountedBytes();
+            long after = broker.messageBytes();
             assertThat(live).as("heap growth for %d to %d accounted bytes", before, after).isBetween(
                     Math.min(before, after) * 85 / 100 - TOLERANCE_BYTES,
                     Math.max(before, after) * 115 / 100 + TOLERANCE_BYTES);
