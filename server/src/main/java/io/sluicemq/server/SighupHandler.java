@@ -1,5 +1,13 @@
 package io.sluicemq.server;
 
+import static java.lang.foreign.ValueLayout.ADDRESS;
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+
+import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
+import java.lang.foreign.SymbolLookup;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,11 +35,29 @@ final class SighupHandler {
                         task.run();
                         return null;
                     });
-            signal.getMethod("handle", signal, handler)
-                    .invoke(null, signal.getConstructor(String.class).newInstance("HUP"), toTask);
+            Object hangup = signal.getConstructor(String.class).newInstance("HUP");
+            Method handle = signal.getMethod("handle", signal, handler);
+            // The JVM installs no handler for a signal that its parent ignored, as nohup does.
+            if (handler.getField("SIG_IGN").get(null).equals(handle.invoke(null, hangup, toTask))) {
+                stopIgnoring((int) signal.getMethod("getNumber").invoke(hangup));
+                handle.invoke(null, hangup, toTask);
+            }
         } catch (ReflectiveOperationException e) {
             // The platform has no SIGHUP, or the JVM was started with -Xrs.
             LOG.debug("Cannot install the SIGHUP handler", e);
+        }
+    }
+
+    /** Installs a function without effect, because the default action would end the process if the signal came now. */
+    @SuppressWarnings("restricted")
+    private static void stopIgnoring(int signalNumber) throws InvocationTargetException {
+        try {
+            Linker linker = Linker.nativeLinker();
+            SymbolLookup libc = linker.defaultLookup();
+            linker.downcallHandle(libc.findOrThrow("signal"), FunctionDescriptor.of(ADDRESS, JAVA_INT, ADDRESS))
+                    .invoke(signalNumber, libc.findOrThrow("getpid"));
+        } catch (Throwable e) {
+            throw new InvocationTargetException(e);
         }
     }
 }

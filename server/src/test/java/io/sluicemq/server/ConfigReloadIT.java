@@ -19,12 +19,15 @@ import io.sluicemq.testkit.LogCapture;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -230,10 +233,14 @@ class ConfigReloadIT {
         }
     }
 
-    @Test
-    void shouldReloadOnSighup() throws Exception {
+    /** The trap does what {@code nohup} does: the broker inherits an ignored SIGHUP. */
+    @ParameterizedTest
+    @ValueSource(strings = {"", "trap '' HUP;"})
+    void shouldReloadOnSighup(String trap) throws Exception {
         Path file = Files.writeString(dir.resolve("a.yaml"), "io-threads: 1\n");
-        try (ChildJvm process = ChildJvm.start(dir, ServeMain.class, "port=0", "config=" + file)) {
+        List<String> command = new ArrayList<>(List.of("sh", "-c", trap + " exec \"$@\"", "sh"));
+        command.addAll(ChildJvm.command(ServeMain.class, "port=0", "config=" + file));
+        try (ChildJvm process = ChildJvm.start(new ProcessBuilder(command).directory(dir.toFile()), ChildJvm.newLog())) {
             assertThat(process.nextLine()).startsWith("SluiceMQ ready");
             Files.writeString(file, "io-threads: none\n");
 
