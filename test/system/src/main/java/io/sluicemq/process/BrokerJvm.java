@@ -77,10 +77,10 @@ public final class BrokerJvm {
         try (JarFile program = new JarFile(PROGRAM.toFile())) {
             for (String name : program.getManifest().getMainAttributes().getValue(Attributes.Name.CLASS_PATH)
                     .split(" +")) {
-                if (!byName.containsKey(name)) {
-                    throw new IOException("the distribution needs " + name + ", which is not on the class path");
+                // A test module may have another version of a client library, which the broker does not need.
+                if (byName.containsKey(name)) {
+                    jars.add(byName.get(name));
                 }
-                jars.add(byName.get(name));
             }
         }
         return jars;

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileTime;
 import java.util.List;
 import java.util.UUID;
 
@@ -25,8 +26,10 @@ public final class AotCacheDirectory {
     private AotCacheDirectory() {}
 
     /**
-     * Returns the cache for this JVM's Java, the options and the JARs. The first caller creates it and deletes other
-     * caches, while later callers wait. The method is synchronized because a file lock excludes only other processes.
+     * Returns the cache for this JVM's Java, the options and the JARs. The first caller creates it while later
+     * callers wait. The method is synchronized because a file lock excludes only other processes.
+     *
+     * @param jars the class path; caches that are older than its first JAR are deleted
      */
     public static synchronized Path find(Path directory, List<String> jvmOptions, List<Path> jars, Training training)
             throws IOException, InterruptedException {
@@ -35,17 +38,24 @@ public final class AotCacheDirectory {
                 FileChannel.open(directory.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
                 var _ = lock.lock()) {
             if (!Files.exists(cache)) {
-                try (DirectoryStream<Path> stale = Files.newDirectoryStream(directory, "*.aot*")) {
-                    for (Path file : stale) {
-                        Files.delete(file);
-                    }
-                }
+                deleteCachesBefore(directory, Files.getLastModifiedTime(jars.getFirst()));
                 Path incomplete = directory.resolve("incomplete.aot");
+                Files.deleteIfExists(incomplete);
                 training.writeCache(incomplete);
                 Files.move(incomplete, cache, StandardCopyOption.ATOMIC_MOVE);
             }
         }
         return cache;
+    }
+
+    private static void deleteCachesBefore(Path directory, FileTime time) throws IOException {
+        try (DirectoryStream<Path> caches = Files.newDirectoryStream(directory, "*.aot*")) {
+            for (Path cache : caches) {
+                if (Files.getLastModifiedTime(cache).compareTo(time) < 0) {
+                    Files.delete(cache);
+                }
+            }
+        }
     }
 
     private static UUID fingerprint(List<String> jvmOptions, List<Path> jars) throws IOException {

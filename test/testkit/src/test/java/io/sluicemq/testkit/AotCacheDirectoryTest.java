@@ -35,7 +35,7 @@ class AotCacheDirectoryTest {
         Path first = find("-Da");
         assertThat(find("-Da")).isEqualTo(first).hasContent("training 1");
 
-        Files.setLastModifiedTime(jar, FileTime.fromMillis(0));
+        Files.setLastModifiedTime(jar, FileTime.from(Files.getLastModifiedTime(first).toInstant().plusSeconds(10)));
         assertThat(find("-Da")).hasContent("training 2");
         assertThat(find("-Db")).hasContent("training 3");
         assertThat(first).doesNotExist();
