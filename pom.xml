@@ -90,7 +90,6 @@
     <qpid-client.version>6.4.0</qpid-client.version>
     <geronimo-jms.version>1.1.1</geronimo-jms.version>
     <qpid-jms.version>2.7.0</qpid-jms.version>
-    <micrometer.version>1.18.0</micrometer.version>
     <prometheus-metrics.version>1.10.0</prometheus-metrics.version>
     <jetty.version>12.1.15</jetty.version>
     <ratis.version>3.3.0</ratis.version>
@@ -201,16 +200,9 @@
         <version>${protonj2.version}</version>
       </dependency>
       <dependency>
-        <groupId>io.micrometer</groupId>
-        <artifactId>micrometer-registry-prometheus</artifactId>
-        <version>${micrometer.version}</version>
-        <exclusions>
-          <!-- Only the text format is served, so Protocol Buffers is not needed. -->
-          <exclusion>
-            <groupId>io.prometheus</groupId>
-            <artifactId>prometheus-metrics-exposition-formats</artifactId>
-          </exclusion>
-        </exclusions>
+        <groupId>io.prometheus</groupId>
+        <artifactId>prometheus-metrics-instrumentation-jvm</artifactId>
+        <version>${prometheus-metrics.version}</version>
       </dependency>
       <dependency>
         <groupId>io.prometheus</groupId>

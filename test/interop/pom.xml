@@ -31,7 +31,7 @@
       <dependency>
         <groupId>io.micrometer</groupId>
         <artifactId>micrometer-core</artifactId>
-        <version>${micrometer.version}</version>
+        <version>1.18.0</version>
       </dependency>
       <dependency>
         <groupId>org.apache.qpid</groupId>

@@ -157,10 +157,12 @@ groups:
         annotations:
           summary: "Event loop {{ $labels.loop }} of {{ $labels.instance }} lags by {{ $value | humanizeDuration }}"
           runbook: >-
-            All connections and queues on the loop are delayed. Check CPU usage (process_cpu_usage), GC pauses
-            (jvm_gc_pause_seconds) and the balance between loops (sluicemq_loop_connections, sluicemq_loop_queues).
+            All connections and queues on the loop are delayed. Check CPU usage (process_cpu_seconds_total), GC pauses
+            (jvm_gc_collection_seconds) and the balance between loops (sluicemq_loop_connections,
+            sluicemq_loop_queues).
+      # ZGC and Shenandoah report their concurrent work as "Cycles", which does not pause the broker.
       - alert: SluiceMQGarbageCollection
-        expr: sum by (job, instance) (rate(jvm_gc_pause_seconds_sum[5m])) > 0.1
+        expr: sum by (job, instance) (rate(jvm_gc_collection_seconds_sum{gc!~".*Cycles"}[5m])) > 0.1
         for: 10m
         labels:
           severity: warning
@@ -170,7 +172,7 @@ groups:
             The heap is probably too small; compare jvm_memory_used_bytes with jvm_memory_max_bytes. Increase it or
             lower message-memory.
       - alert: SluiceMQFileDescriptorsLow
-        expr: process_files_open_files > 0.8 * process_files_max_files
+        expr: process_open_fds > 0.8 * process_max_fds
         for: 5m
         labels:
           severity: warning

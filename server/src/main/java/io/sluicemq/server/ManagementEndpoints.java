@@ -141,8 +141,5 @@ final class ManagementEndpoints {
         if (http != null) {
             http.close();
         }
-        if (metrics != null) {
-            metrics.close();
-        }
     }
 }

@@ -1,42 +1,36 @@
 package io.sluicemq.management.metrics;
 
-import io.micrometer.core.instrument.binder.jvm.ClassLoaderMetrics;
-import io.micrometer.core.instrument.binder.jvm.JvmGcMetrics;
-import io.micrometer.core.instrument.binder.jvm.JvmMemoryMetrics;
-import io.micrometer.core.instrument.binder.jvm.JvmThreadMetrics;
-import io.micrometer.core.instrument.binder.system.FileDescriptorMetrics;
-import io.micrometer.core.instrument.binder.system.ProcessorMetrics;
-import io.micrometer.core.instrument.binder.system.UptimeMetrics;
-import io.micrometer.prometheusmetrics.PrometheusConfig;
-import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import io.prometheus.metrics.instrumentation.jvm.JvmBufferPoolMetrics;
+import io.prometheus.metrics.instrumentation.jvm.JvmClassLoadingMetrics;
+import io.prometheus.metrics.instrumentation.jvm.JvmGarbageCollectorMetrics;
+import io.prometheus.metrics.instrumentation.jvm.JvmMemoryMetrics;
+import io.prometheus.metrics.instrumentation.jvm.JvmMemoryPoolAllocationMetrics;
+import io.prometheus.metrics.instrumentation.jvm.JvmThreadsMetrics;
+import io.prometheus.metrics.instrumentation.jvm.ProcessMetrics;
+import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 
-/** Micrometer's JVM and process metrics. Registered on the first scrape, so unused metrics cost nothing. */
-final class JvmMetrics implements AutoCloseable {
+/**
+ * The JVM and process metrics. The first scrape initializes this class, so unused metrics cost nothing. All brokers in
+ * a JVM share one registry, because the library cannot remove its garbage collection listener.
+ */
+final class JvmMetrics {
 
-    private PrometheusMeterRegistry registry;
-    private JvmGcMetrics gcMetrics;
+    private static final PrometheusRegistry REGISTRY = new PrometheusRegistry();
 
-    synchronized MetricSnapshots scrape() {
-        if (registry == null) {
-            registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
-            gcMetrics = new JvmGcMetrics();
-            gcMetrics.bindTo(registry);
-            new JvmMemoryMetrics().bindTo(registry);
-            new JvmThreadMetrics().bindTo(registry);
-            new ClassLoaderMetrics().bindTo(registry);
-            new ProcessorMetrics().bindTo(registry);
-            new FileDescriptorMetrics().bindTo(registry);
-            new UptimeMetrics().bindTo(registry);
-        }
-        return registry.getPrometheusRegistry().scrape();
+    static {
+        JvmMemoryMetrics.builder().register(REGISTRY);
+        JvmMemoryPoolAllocationMetrics.builder().register(REGISTRY);
+        JvmBufferPoolMetrics.builder().register(REGISTRY);
+        JvmGarbageCollectorMetrics.builder().register(REGISTRY);
+        JvmThreadsMetrics.builder().register(REGISTRY);
+        JvmClassLoadingMetrics.builder().register(REGISTRY);
+        ProcessMetrics.builder().register(REGISTRY);
     }
 
-    @Override
-    public synchronized void close() {
-        if (registry != null) {
-            gcMetrics.close();
-            registry.close();
-        }
+    private JvmMetrics() {}
+
+    static MetricSnapshots scrape() {
+        return REGISTRY.scrape();
     }
 }

@@ -11,12 +11,11 @@ import io.sluicemq.management.http.HttpRoute;
 import java.util.List;
 
 /** The {@code /metrics} endpoint. The handler is thread-safe and may block. */
-public final class MetricsHttpRoutes implements AutoCloseable {
+public final class MetricsHttpRoutes {
 
     private final ServerAdmin server;
     private final MetricsOptions options;
     private final MetricsScrapeCache cache;
-    private final JvmMetrics jvm = new JvmMetrics();
 
     public MetricsHttpRoutes(BrokerAdmin broker, ServerAdmin server, MetricsOptions options) {
         this.server = server;
@@ -43,11 +42,6 @@ public final class MetricsHttpRoutes implements AutoCloseable {
         } catch (ClusterUnavailableException e) {
             data = call.await(cache.withoutEngine());
         }
-        return ApiResponse.of(format.contentType(), format.write(data, jvm.scrape()));
-    }
-
-    @Override
-    public void close() {
-        jvm.close();
+        return ApiResponse.of(format.contentType(), format.write(data, JvmMetrics.scrape()));
     }
 }

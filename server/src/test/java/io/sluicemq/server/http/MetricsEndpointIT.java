@@ -103,18 +103,9 @@ class MetricsEndpointIT {
             assertThat(scrape.value("sluicemq_listener_received_bytes_total", "listener=\"amqp\""))
                     .isGreaterThan(200_000);
             assertThat(scrape.seriesOf("sluicemq_loop_lag_seconds")).hasSize(2);
-            assertThat(scrape.value("jvm_memory_used_bytes", "area=\"heap\"", "id=\"" + heapPart(scrape) + "\""))
-                    .isPositive();
-            assertThat(scrape.value("process_files_open_files")).isPositive();
+            assertThat(scrape.value("jvm_memory_used_bytes", "area=\"heap\"")).isPositive();
+            assertThat(scrape.value("process_open_fds")).isPositive();
         }
-    }
-
-    private static String heapPart(PrometheusScrape scrape) {
-        return scrape.seriesOf("jvm_memory_used_bytes").stream()
-                .filter(each -> each.contains("area=\"heap\""))
-                .map(each -> each.replaceAll(".*id=\"([^\"]*)\".*", "$1"))
-                .findFirst()
-                .orElseThrow();
     }
 
     @Test
