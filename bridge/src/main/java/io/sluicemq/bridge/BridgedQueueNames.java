@@ -1,5 +1,6 @@
 package io.sluicemq.bridge;
 
+import io.sluicemq.base.WildcardPattern;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
@@ -11,8 +12,8 @@ final class BridgedQueueNames implements Predicate<String> {
     private static final String JMS_PREFIX = "jms.queue.";
 
     private final BridgeEntry entry;
-    private final List<String[]> included;
-    private final List<String[]> excluded;
+    private final List<WildcardPattern> included;
+    private final List<WildcardPattern> excluded;
 
     BridgedQueueNames(BridgeEntry entry) {
         this.entry = entry;
@@ -21,28 +22,25 @@ final class BridgedQueueNames implements Predicate<String> {
     }
 
     /** As in address-settings, a pattern with the JMS prefix also matches the name without it. */
-    private static List<String[]> compile(List<String> patterns) {
+    private static List<WildcardPattern> compile(List<String> patterns) {
         return patterns.stream()
                 .flatMap(pattern -> Stream.of(pattern, withoutPrefix(pattern, JMS_PREFIX)).distinct())
-                .map(BridgedQueueNames::words)
+                .map(WildcardPattern::of)
                 .toList();
     }
 
     @Override
     public boolean test(String queue) {
         String name = entry.configuredHere() ? queue : initiatorName(queue);
-        if (name == null) {
-            return false;
-        }
-        String[] words = words(name);
-        return included.stream().anyMatch(pattern -> matches(pattern, words))
-                && excluded.stream().noneMatch(pattern -> matches(pattern, words));
+        return name != null
+                && included.stream().anyMatch(pattern -> pattern.matches(name))
+                && excluded.stream().noneMatch(pattern -> pattern.matches(name));
     }
 
     /** Returns the initiator's queues that are named without wildcards. */
     List<String> literals() {
         return entry.policy().queues().stream()
-                .filter(pattern -> !pattern.contains("*") && !pattern.contains("#"))
+                .filter(pattern -> !WildcardPattern.hasWildcardCharacter(pattern))
                 .map(pattern -> withoutPrefix(pattern, JMS_PREFIX))
                 .toList();
     }
@@ -81,35 +79,5 @@ final class BridgedQueueNames implements Predicate<String> {
 
     private static String withoutPrefix(String text, String prefix) {
         return text.startsWith(prefix) ? text.substring(prefix.length()) : text;
-    }
-
-    static String[] words(String name) {
-        return name.split("\\.", -1);
-    }
-
-    /** Backtracks only to the latest {@code #}, so a peer's pattern cannot take exponential time. */
-    static boolean matches(String[] pattern, String[] words) {
-        int p = 0;
-        int w = 0;
-        int retryPattern = -1;
-        int retryWord = 0;
-        while (w < words.length || p < pattern.length) {
-            if (p < pattern.length && pattern[p].equals("#")) {
-                retryPattern = ++p;
-                retryWord = w;
-            } else
-                if (p < pattern.length && w < words.length
-                        && (pattern[p].equals("*") || pattern[p].equals(words[w]))) {
-                            p++;
-                            w++;
-                        } else
-                    if (retryPattern >= 0 && retryWord < words.length) {
-                        p = retryPattern;
-                        w = ++retryWord;
-                    } else {
-                        return false;
-                    }
-        }
-        return true;
     }
 }

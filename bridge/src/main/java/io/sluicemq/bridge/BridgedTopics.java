@@ -1,6 +1,7 @@
 package io.sluicemq.bridge;
 
 import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.base.WildcardPattern;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -18,13 +19,13 @@ final class BridgedTopics {
     private final List<String> patterns;
 
     /** The excluded patterns, followed by {@link #patterns}. */
-    private final List<String[]> compiled;
+    private final List<WildcardPattern> compiled;
 
     BridgedTopics(BridgeEntry entry) {
         this.entry = entry;
         this.patterns = normalize(entry.policy().topics());
         this.compiled = Stream.concat(normalize(entry.policy().exclude()).stream(), patterns.stream())
-                .map(BridgedQueueNames::words)
+                .map(WildcardPattern::of)
                 .toList();
     }
 
@@ -55,9 +56,8 @@ final class BridgedTopics {
 
     /** A topic belongs only to its first pattern, so its messages cross once. */
     private int firstMatch(String topic) {
-        String[] words = BridgedQueueNames.words(topic);
         for (int i = 0; i < compiled.size(); i++) {
-            if (BridgedQueueNames.matches(compiled.get(i), words)) {
+            if (compiled.get(i).matches(topic)) {
                 return i;
             }
         }

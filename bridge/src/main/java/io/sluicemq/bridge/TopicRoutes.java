@@ -4,6 +4,7 @@ import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.DemandSource;
 import io.sluicemq.api.bridge.QueueDemand;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.WildcardPattern;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -89,7 +90,7 @@ final class TopicRoutes {
             return null;
         }
         String pattern = route.linkQueue().pattern();
-        if (pattern.contains("*") || pattern.contains("#")) {
+        if (WildcardPattern.hasWildcardCharacter(pattern)) {
             return "a wildcard in 'topics' needs a SluiceMQ peer; list each topic by name";
         }
         return !route.isOutgoing() && route.peer().dialect() == PeerDialect.RABBITMQ

@@ -3,8 +3,9 @@ package io.sluicemq.security;
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
 import io.sluicemq.base.RegexComplexity;
-import java.util.Arrays;
+import io.sluicemq.base.WildcardPattern;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -30,22 +31,18 @@ public final class ResourceNamePattern {
     /** Bounds the work per character of a name. */
     private static final int MAX_PROGRAM_SIZE = 4_000;
 
-    private static final String ANY_WORD = "*";
-    private static final String ANY_WORDS = "#";
-
     private final String text;
-    /** Empty for a regular expression. */
-    private final String[] words;
+    /** Unused for a regular expression. */
+    private final WildcardPattern wildcards;
     /** Null for a wildcard pattern. */
     private final @Nullable Pattern regex;
     private final boolean matchesAll;
 
-    private ResourceNamePattern(String text, String[] words, @Nullable Pattern regex) {
+    private ResourceNamePattern(String text, @Nullable Pattern regex) {
         this.text = text;
-        this.words = words;
+        this.wildcards = WildcardPattern.of(regex == null ? text : "");
         this.regex = regex;
-        this.matchesAll =
-                regex != null ? isMatchAll(regex.pattern()) : Arrays.equals(words, new String[] {ANY_WORDS});
+        this.matchesAll = regex == null ? text.equals("#") : isMatchAll(regex.pattern());
     }
 
     private static boolean isMatchAll(String regex) {
@@ -60,20 +57,19 @@ public final class ResourceNamePattern {
         }
         if (text.startsWith(REGEX)) {
             try {
-                return new ResourceNamePattern(text, new String[0], compile(text));
+                return new ResourceNamePattern(text, compile(text));
             } catch (PatternSyntaxException e) {
                 throw new IllegalArgumentException("'" + text + "' is not a valid RE2 regular expression (lookaround"
                         + " and backreferences are unsupported): " + e.getDescription(), e);
             }
         }
-        String[] words = text.split("\\.", -1);
-        for (int i = 0; i < words.length; i++) {
-            String error = validateWord(words[i], i == 0 ? "" : words[i - 1]);
-            if (error != null) {
-                throw new IllegalArgumentException("'" + text + "' " + error);
-            }
+        Optional<String> error = WildcardPattern.validateWildcards(text)
+                .map(reason -> reason + ", or a regular expression after '" + REGEX + "'")
+                .or(() -> WildcardPattern.validate(text));
+        if (error.isPresent()) {
+            throw new IllegalArgumentException("'" + text + "' " + error.get());
         }
-        return new ResourceNamePattern(text, words, null);
+        return new ResourceNamePattern(text, null);
     }
 
     private static Pattern compile(String text) {
@@ -87,66 +83,19 @@ public final class ResourceNamePattern {
         throw new IllegalArgumentException("'" + text + "' is too complex: use smaller repetition counts");
     }
 
-    private static @Nullable String validateWord(String word, String previous) {
-        if (word.isEmpty()) {
-            return "has an empty word: expected dot-separated words, such as orders.*";
-        }
-        if (word.length() > 1 && (word.contains(ANY_WORD) || word.contains(ANY_WORDS))) {
-            return "has a wildcard inside the word '" + word
-                    + "': expected '*' (one word) or '#' (any number of words) between dots, or a regular expression after '"
-                    + REGEX + "'";
-        }
-        if (word.equals(ANY_WORDS) && previous.equals(ANY_WORDS)) {
-            return "has '#' twice in a row: use a single '#' wildcard";
-        }
-        return null;
-    }
-
     public boolean matches(String name) {
         if (matchesAll) {
             return true;
         }
         // RabbitMQ's idiom for no access must not match the empty routing key of a topic.
-        return regex == null ? match(name, false) : !regex.pattern().equals("^$") && regex.matcher(name).find();
+        return regex == null
+                ? wildcards.matches(name)
+                : !regex.pattern().equals("^$") && regex.matcher(name).find();
     }
 
     /** Returns whether this covers every name that a binding key matches. False for any regex but match-all. */
     boolean matchesAllOf(String bindingKey) {
-        return matchesAll || regex == null && match(bindingKey, true);
-    }
-
-    /** With {@code asKey}, {@code other} is a binding key and every expansion of its wildcards must match. */
-    private boolean match(String other, boolean asKey) {
-        String[] others = other.split("\\.", -1);
-        int word = 0;
-        int otherWord = 0;
-        int lastAny = -1;
-        int resumeAt = 0;
-        while (otherWord < others.length) {
-            if (word < words.length && words[word].equals(ANY_WORDS)) {
-                lastAny = word++;
-                resumeAt = otherWord;
-            } else if (word < words.length && matchesWord(words[word], others[otherWord], asKey)) {
-                word++;
-                otherWord++;
-            } else if (lastAny >= 0) {
-                word = lastAny + 1;
-                otherWord = ++resumeAt;
-            } else {
-                return false;
-            }
-        }
-        while (word < words.length && words[word].equals(ANY_WORDS)) {
-            word++;
-        }
-        return word == words.length;
-    }
-
-    private static boolean matchesWord(String word, String other, boolean asKey) {
-        if (asKey && other.equals(ANY_WORDS)) {
-            return false;
-        }
-        return word.equals(ANY_WORD) || word.equals(other) && !(asKey && other.equals(ANY_WORD));
+        return matchesAll || regex == null && wildcards.covers(WildcardPattern.of(bindingKey));
     }
 
     /** Returns an equivalent regular expression, for the RabbitMQ-compatible HTTP API. */
@@ -159,12 +108,12 @@ public final class ResourceNamePattern {
         }
         StringBuilder all = new StringBuilder("^");
         boolean needsDot = false;
-        for (int i = 0; i < words.length; i++) {
-            if (words[i].equals(ANY_WORDS)) {
+        for (String word : text.split("\\.", -1)) {
+            if (word.equals("#")) {
                 // A leading '#' includes the dot after each word; any other '#' includes the dot before it.
                 all.append(needsDot ? "(\\.[^.]*)*" : "([^.]*\\.)*");
             } else {
-                all.append(needsDot ? "\\." : "").append(words[i].equals(ANY_WORD) ? "[^.]*" : quoted(words[i]));
+                all.append(needsDot ? "\\." : "").append(word.equals("*") ? "[^.]*" : quoted(word));
                 needsDot = true;
             }
         }

@@ -4,12 +4,12 @@ import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.routing.RoutingTable;
-import io.sluicemq.broker.settings.AddressPattern;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import java.util.List;
 import java.util.Map;
@@ -52,15 +52,15 @@ final class BridgeBindings {
 
     /** Returns the key that covers a subscriber's key within the pattern, or null if they have no topic in common. */
     static String narrow(BridgeQueueSpec spec, String key) {
-        if (!key.contains("*") && !key.contains("#")) {
+        if (!WildcardPattern.hasWildcardCharacter(key)) {
             return spec.topics().test(key) ? key : null;
         }
         if (spec.topics().test(key) && (!key.contains("#") || spec.pattern().endsWith("#"))) {
             return key;
         }
-        boolean disjoint = AddressPattern.validate(key).isEmpty()
-                && AddressPattern.validate(spec.pattern()).isEmpty()
-                && !AddressPattern.of(key).overlaps(AddressPattern.of(spec.pattern()));
+        boolean disjoint = WildcardPattern.validate(key).isEmpty()
+                && WildcardPattern.validate(spec.pattern()).isEmpty()
+                && !WildcardPattern.of(key).overlaps(WildcardPattern.of(spec.pattern()));
         return disjoint ? null : spec.pattern();
     }
 

@@ -23,6 +23,10 @@ class SlowConsumerTopicRulesTest {
                 DisconnectScope.CHANNEL);
     }
 
+    private static boolean covers(String pattern, String key) {
+        return new SlowConsumerTopicRules(List.of(new TopicRule(pattern, rule(1)))).firstCovering(key) == 0;
+    }
+
     @ParameterizedTest
     @CsvSource({
         "stocks.us.*, stocks.us.ibm, true", "stocks.us.*, stocks.us.*, true", "stocks.us.*, stocks.us.#, false",
@@ -31,7 +35,7 @@ class SlowConsumerTopicRulesTest {
         "a.*.c, a.#.c, false", "#.b.#, a.b, true", "#.b.#, #, false", "*.*, a.b.c, false", "a..*, a..b, true"
     })
     void shouldCoverAKeyOnlyIfAllItsTopicsMatch(String pattern, String key, boolean covers) {
-        assertThat(SlowConsumerTopicRules.covers(pattern, key)).isEqualTo(covers);
+        assertThat(covers(pattern, key)).isEqualTo(covers);
     }
 
     @Test
@@ -49,13 +53,13 @@ class SlowConsumerTopicRulesTest {
     void shouldBoundTheWorkForPathologicalKeys() {
         String pattern = "#.a" + ".*".repeat(40);
         String key = "#.a".repeat(40).replace("a#", "a.#");
-        assertThat(SlowConsumerTopicRules.covers(pattern, key)).isFalse();
+        assertThat(covers(pattern, key)).isFalse();
     }
 
     @Property
     void shouldAgreeWithBruteForce(@ForAll("patterns") String pattern, @ForAll("patterns") String key) {
         boolean all = topics().stream().filter(topic -> matches(key, topic)).allMatch(topic -> matches(pattern, topic));
-        assertThat(SlowConsumerTopicRules.covers(pattern, key)).isEqualTo(all);
+        assertThat(covers(pattern, key)).isEqualTo(all);
     }
 
     @Provide

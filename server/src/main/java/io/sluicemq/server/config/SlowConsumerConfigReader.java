@@ -1,5 +1,6 @@
 package io.sluicemq.server.config;
 
+import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
@@ -13,6 +14,7 @@ import io.sluicemq.broker.settings.SlowConsumerTopicRules;
 import io.sluicemq.broker.settings.SlowConsumerTopicRules.TopicRule;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -155,19 +157,12 @@ final class SlowConsumerConfigReader {
         return new SlowConsumerTopicRules(List.copyOf(rules.values()));
     }
 
-    private static Optional<String> validateKey(String key, Iterable<String> before) {
-        for (String word : key.split("\\.", -1)) {
-            if (word.length() > 1 && (word.contains("*") || word.contains("#"))) {
-                return Optional.of("has a wildcard inside the word '" + word
-                        + "': expected '*' (one word) or '#' (any number of words) between dots");
-            }
-        }
-        for (String each : before) {
-            if (!each.equals(key) && SlowConsumerTopicRules.covers(each, key)) {
-                return Optional.of("is shadowed by the earlier entry '" + each + "': move it before that entry");
-            }
-        }
-        return Optional.empty();
+    private static Optional<String> validateKey(String key, Collection<String> before) {
+        WildcardPattern pattern = WildcardPattern.ofBindingKey(key);
+        return WildcardPattern.validateWildcards(key).or(() -> before.stream()
+                .filter(each -> !each.equals(key) && WildcardPattern.ofBindingKey(each).covers(pattern))
+                .findFirst()
+                .map(each -> "is shadowed by the earlier entry '" + each + "': move it before that entry"));
     }
 
     /** A queue bound to a topic can have any name, so the rule must be compatible with the catch-all limits. */

@@ -1,8 +1,7 @@
 package io.sluicemq.importer;
 
+import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.base.option.ConfigProblem;
-import io.sluicemq.broker.settings.AddressPattern;
-import io.sluicemq.broker.settings.SlowConsumerTopicRules;
 import io.sluicemq.server.ConfigInspector;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -40,7 +39,7 @@ final class ImportedConfig {
     /** Returns a pattern in SluiceMQ's syntax, or rejects {@code source} if it is invalid. */
     static String pattern(SourceNode source, String text) {
         String pattern = text.replaceAll("(?<![^.])#(\\.#)+(?![^.])", "#");
-        AddressPattern.validate(pattern).ifPresent(error -> {
+        WildcardPattern.validate(pattern).ifPresent(error -> {
             throw source.unsupported("the pattern " + error);
         });
         return pattern;
@@ -48,16 +47,16 @@ final class ImportedConfig {
 
     /** Whether {@code pattern} matches every name that {@code other} matches. */
     static boolean covers(String pattern, String other) {
-        return SlowConsumerTopicRules.covers(pattern, other);
+        return WildcardPattern.ofBindingKey(pattern).covers(WildcardPattern.ofBindingKey(other));
     }
 
     static boolean overlap(String one, String two) {
-        return AddressPattern.of(one).overlaps(AddressPattern.of(two));
+        return WildcardPattern.of(one).overlaps(WildcardPattern.of(two));
     }
 
     /** Orders more specific patterns first. */
     static int bySpecificity(String one, String two) {
-        return AddressPattern.of(one).compareTo(AddressPattern.of(two));
+        return WildcardPattern.MOST_SPECIFIC_FIRST.compare(WildcardPattern.of(one), WildcardPattern.of(two));
     }
 
     String virtualHost(String name) {
