@@ -6,7 +6,7 @@ import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
-import io.sluicemq.server.config.AddressConfigKeys;
+import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.server.config.Amqp10ConfigKeys;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.HttpConfigKeys;

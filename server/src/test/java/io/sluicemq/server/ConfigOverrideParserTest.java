@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
-import io.sluicemq.server.config.AddressConfigKeys;
+import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.server.config.LimitConfigKeys;
 import io.sluicemq.server.config.ListenerConfigKeys;
 import io.sluicemq.server.config.ServerConfigKeys;

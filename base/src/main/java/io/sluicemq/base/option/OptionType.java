@@ -106,6 +106,13 @@ public final class OptionType<T> {
             Comparator.naturalOrder(),
             null);
 
+    /** A timeout, where {@code none} is represented as zero. */
+    public static final OptionType<Duration> OPTIONAL_TIMEOUT = DURATION
+            .where(
+                    "a duration from 1ms to 365d",
+                    duration -> duration.compareTo(Duration.ofDays(365)) <= 0 && duration.toMillis() > 0)
+            .orNone(Duration.ZERO);
+
     public static final OptionType<HostPort> HOST_PORT = new OptionType<>(Kind.HOST_PORT,
             "a host and a port, such as 127.0.0.1:5672", HostPort::parse, HostPort::toString, ANY, null, null);
 

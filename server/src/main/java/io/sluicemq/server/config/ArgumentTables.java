@@ -1,6 +1,7 @@
 package io.sluicemq.server.config;
 
 import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.base.option.OptionType;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;

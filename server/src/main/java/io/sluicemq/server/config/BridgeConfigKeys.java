@@ -5,6 +5,7 @@ import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
 import java.nio.file.Path;

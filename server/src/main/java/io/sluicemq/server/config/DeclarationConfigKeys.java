@@ -4,6 +4,7 @@ import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
 import java.nio.charset.StandardCharsets;

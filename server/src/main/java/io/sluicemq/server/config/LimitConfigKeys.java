@@ -79,16 +79,9 @@ public final class LimitConfigKeys {
             .atLeast(1L)
             .defaultsTo(1L << 30);
 
-    /** A timeout, where {@code none} is represented as zero. */
-    static final OptionType<Duration> OPTIONAL_TIMEOUT = OptionType.DURATION
-            .where(
-                    "a duration from 1ms to 365d",
-                    duration -> duration.compareTo(Duration.ofDays(365)) <= 0 && duration.toMillis() > 0)
-            .orNone(Duration.ZERO);
-
     public static final Option<Duration> TRANSACTION_TIMEOUT = Option.of(
             "transaction-timeout",
-            OPTIONAL_TIMEOUT,
+            OptionType.OPTIONAL_TIMEOUT,
             "Maximum time that a transaction with publishes or acknowledgements may be idle before it is"
                     + " rolled back.")
             .defaultsTo(Duration.ofMinutes(30));

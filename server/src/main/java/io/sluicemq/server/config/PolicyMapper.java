@@ -3,6 +3,7 @@ package io.sluicemq.server.config;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.settings.AddressPolicy;

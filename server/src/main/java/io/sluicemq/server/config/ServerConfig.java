@@ -10,6 +10,7 @@ import io.sluicemq.base.option.HostPort;
 import io.sluicemq.base.option.OptionType;
 import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.broker.config.VirtualHostQuotas;
+import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.security.HashedPassword;

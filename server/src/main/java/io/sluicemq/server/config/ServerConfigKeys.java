@@ -2,8 +2,10 @@ package io.sluicemq.server.config;
 
 import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.ConfigSection;
+import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
+import io.sluicemq.broker.settings.AddressConfigKeys;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

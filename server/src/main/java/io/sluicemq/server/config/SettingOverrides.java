@@ -10,6 +10,7 @@ import io.sluicemq.base.option.DeprecatedNames;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.config.VirtualHostQuotas;
+import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressPattern;
 import io.sluicemq.broker.settings.AddressPolicy;

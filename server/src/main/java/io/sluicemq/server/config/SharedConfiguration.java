@@ -4,6 +4,7 @@ import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.security.HashedPassword;
 import java.util.List;
 import tools.jackson.databind.JsonNode;

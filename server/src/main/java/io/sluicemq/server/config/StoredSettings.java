@@ -3,6 +3,7 @@ package io.sluicemq.server.config;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.broker.settings.AddressConfigKeys;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

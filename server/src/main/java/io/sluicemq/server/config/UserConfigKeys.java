@@ -5,6 +5,7 @@ import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
 import io.sluicemq.security.ResourceNamePattern;

@@ -2,6 +2,7 @@ package io.sluicemq.server.config;
 
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
 

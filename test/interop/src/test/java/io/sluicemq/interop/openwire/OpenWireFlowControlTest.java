@@ -2,12 +2,12 @@ package io.sluicemq.interop.openwire;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.broker.settings.AddressConfigKeys.UncooperativeProducerAction;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.AddressOptions;
-import io.sluicemq.server.config.AddressConfigKeys.UncooperativeProducerAction;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSException;

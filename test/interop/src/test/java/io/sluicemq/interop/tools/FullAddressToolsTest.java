@@ -3,6 +3,7 @@ package io.sluicemq.interop.tools;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.broker.settings.AddressConfigKeys.UncooperativeProducerAction;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.interop.lab.BackgroundPublisher;
 import io.sluicemq.interop.lab.DeliveryRecorder;
@@ -11,7 +12,6 @@ import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
-import io.sluicemq.server.config.AddressConfigKeys.UncooperativeProducerAction;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;

@@ -1,16 +1,12 @@
-package io.sluicemq.server.config;
+package io.sluicemq.broker.settings;
 
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
-import io.sluicemq.broker.settings.AddressFullPolicy;
-import io.sluicemq.broker.settings.AddressLimits;
-import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.SlowConsumerPolicy;
-import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
@@ -94,7 +90,7 @@ public final class AddressConfigKeys {
 
     public static final Option<Duration> CONSUMER_TIMEOUT = Option.of(
             "consumer-timeout",
-            LimitConfigKeys.OPTIONAL_TIMEOUT,
+            OptionType.OPTIONAL_TIMEOUT,
             "Maximum time to acknowledge a delivery. After it, the consumer's channel or link is closed and its"
                     + " messages are requeued. The argument `x-consumer-timeout` takes precedence.")
             .example("30m");

@@ -1,14 +1,13 @@
-package io.sluicemq.server.config;
+package io.sluicemq.base.option;
 
-import io.sluicemq.base.option.OptionType;
 import java.nio.charset.StandardCharsets;
 
 /** The option type for names of listeners, users, queues and virtual hosts. */
-final class NameOptionType {
+public final class NameOptionType {
 
-    static final int MAX_NAME_BYTES = 255;
+    public static final int MAX_NAME_BYTES = 255;
 
-    static final OptionType<String> NAME = OptionType.STRING.where(
+    public static final OptionType<String> NAME = OptionType.STRING.where(
             "a name of 1 to 255 bytes without control characters",
             name -> !name.isEmpty()
                     && name.getBytes(StandardCharsets.UTF_8).length <= MAX_NAME_BYTES
