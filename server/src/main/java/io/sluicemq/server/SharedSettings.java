@@ -9,6 +9,7 @@ import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.settings.AddressConfigKeys;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.DeclaredTopology;
@@ -43,9 +44,9 @@ final class SharedSettings {
     private static final int MAX_VIRTUAL_HOSTS = 4096;
 
     /** @param rules the address settings of {@code base}, unless the embedding application has replaced them */
-    private record State(ServerConfig base, List<AddressSettings.Rule> rules, StoredSettings stored,
+    private record State(ServerConfig base, List<AddressRule> rules, StoredSettings stored,
             ServerConfig effective) {
-        State(ServerConfig base, List<AddressSettings.Rule> rules, StoredSettings stored) {
+        State(ServerConfig base, List<AddressRule> rules, StoredSettings stored) {
             this(base, rules, stored, SettingOverrides.apply(base, rules, stored));
         }
 

@@ -15,14 +15,6 @@ public record RedeliveryBackoff(@Nullable Long initialMillis, @Nullable Double m
 
     private static final int DEFAULT_MAX_FACTOR = 10;
 
-    /** Returns this back-off with unset components taken from {@code defaults}. */
-    public RedeliveryBackoff withDefaults(RedeliveryBackoff defaults) {
-        return new RedeliveryBackoff(
-                initialMillis != null ? initialMillis : defaults.initialMillis,
-                multiplier != null ? multiplier : defaults.multiplier,
-                maxMillis != null ? maxMillis : defaults.maxMillis);
-    }
-
     public boolean isEnabled() {
         return delayMillis(1) > 0;
     }

@@ -21,9 +21,9 @@ import io.sluicemq.broker.queue.slowconsumer.SubscriptionKind;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
-import java.util.Map;
 
 /**
  * A message queue with its consumers, as the rest of the broker sees it. This class has the life cycle and the ways
@@ -80,11 +80,10 @@ public final class Queue {
 
     /** Applies policies, dead-letter settings and the consumer timeout. Call before the queue is routable. */
     public void configure(AddressSettings settings) {
-        QueueSpec spec = spec();
-        Map<String, Object> arguments = settings.policiesOf(parts.account().virtualHost()).argumentsOf(spec);
-        parts.setOptions(
-                definition.options().withArguments(spec, arguments).withDefaults(settings.deadLetterSettingsOf(spec)));
-        parts.consumerTimeouts.configure(arguments, settings.consumerTimeoutMillisOf(spec));
+        QueueSettings resolved =
+                new QueueSettings(settings, parts.account().virtualHost(), spec(), definition.options());
+        parts.setOptions(resolved.options());
+        parts.consumerTimeouts.configure(resolved.consumerTimeoutMillis());
     }
 
     /** Like {@link #configure}, for a started queue. Its messages keep their expiry times. */

@@ -17,6 +17,7 @@ import io.sluicemq.broker.memory.MessageMemoryLimits;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.store.JournalReplayVisitor;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -317,8 +318,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
             QueueOptions options = QueueOptions.parse(spec, declared.host(), RecoveredQueue.NO_FILTER_YET);
             return new RecoveredQueue(
                     declared.host(), declared.id(), spec, declared.declaredBy(),
-                    new RecoveredMessages(
-                            options.withArguments(spec, settings.policiesOf(declared.host()).argumentsOf(spec))));
+                    new RecoveredMessages(new QueueSettings(settings, declared.host(), spec, options).options()));
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             throw new MalformedRecordException("queue '" + declared.name() + "' has invalid arguments: " + e.error());
         }

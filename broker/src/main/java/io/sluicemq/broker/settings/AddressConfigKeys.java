@@ -11,7 +11,10 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 
-/** Declares the {@code address-settings} and {@code topics} options. */
+/**
+ * Declares the {@code address-settings} and {@code topics} options. Every option listed in {@link #ADDRESS_SETTINGS} is
+ * a key of an {@link AddressRule}, and is read, merged, stored and replicated without further code.
+ */
 public final class AddressConfigKeys {
 
     /** The action taken when a blocked producer keeps publishing. */
@@ -23,6 +26,9 @@ public final class AddressConfigKeys {
 
     /** The value of {@link #BLOCK_TIMEOUT} that disables the timeout. */
     public static final Duration NO_BLOCK_TIMEOUT = ChronoUnit.FOREVER.getDuration();
+
+    /** The value that clears an inherited {@link #DEAD_LETTER_ADDRESS} or {@link #EXPIRY_ADDRESS}. */
+    public static final String NO_ADDRESS = "";
 
     public static final Option<String> MATCH = Option.of(
             "match",
@@ -133,14 +139,14 @@ public final class AddressConfigKeys {
 
     public static final Option<String> DEAD_LETTER_ADDRESS = Option.of(
             "dead-letter-address",
-            QUEUE_NAME.orNone(AddressSettings.NO_ADDRESS),
+            QUEUE_NAME.orNone(NO_ADDRESS),
             "Queue for messages that are rejected or exceed their delivery attempts; created on demand. If unset,"
                     + " these messages are discarded.")
             .example("DLQ");
 
     public static final Option<String> EXPIRY_ADDRESS = Option.of(
             "expiry-address",
-            QUEUE_NAME.orNone(AddressSettings.NO_ADDRESS),
+            QUEUE_NAME.orNone(NO_ADDRESS),
             "Queue for expired messages; created on demand. If unset, they go to `dead-letter-address`.")
             .example("EXPIRED");
 

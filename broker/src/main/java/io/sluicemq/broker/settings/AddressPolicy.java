@@ -5,6 +5,7 @@ import java.util.Collections;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A validated {@link PolicyDefinition}. Two instances are equal if their sources are.
@@ -29,7 +30,7 @@ public record AddressPolicy(PolicyDefinition source, Predicate<String> pattern, 
     }
 
     @Override
-    public boolean equals(Object other) {
+    public boolean equals(@Nullable Object other) {
         return other instanceof AddressPolicy policy && source.equals(policy.source);
     }
 

@@ -3,6 +3,7 @@ package io.sluicemq.broker.settings;
 import io.sluicemq.base.WildcardPattern;
 import java.util.Collection;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Selects slow-consumer settings by a queue's topic bindings: the first rule that covers any binding key applies. A
@@ -35,7 +36,7 @@ public final class SlowConsumerTopicRules {
     }
 
     /** Returns the settings for a queue with these topic binding keys, or null. */
-    public SlowConsumerSettings of(Collection<String> bindingKeys) {
+    public @Nullable SlowConsumerSettings of(Collection<String> bindingKeys) {
         int first = bindingKeys.stream()
                 .mapToInt(this::firstCovering)
                 .filter(rule -> rule != NO_RULE)
@@ -56,7 +57,7 @@ public final class SlowConsumerTopicRules {
     }
 
     @Override
-    public boolean equals(Object other) {
+    public boolean equals(@Nullable Object other) {
         return other instanceof SlowConsumerTopicRules topics && rules.equals(topics.rules);
     }
 

@@ -4,10 +4,9 @@ import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The address settings that one virtual host has in RabbitMQ's form. They act as arguments of the matching queues and
@@ -16,9 +15,6 @@ import java.util.stream.Stream;
 public record VirtualHostPolicies(List<AddressPolicy> policies, String defaultQueueType) {
 
     public static final VirtualHostPolicies NONE = new VirtualHostPolicies(List.of(), VirtualHostMetadata.CLASSIC);
-
-    private static final String DEAD_LETTER_EXCHANGE = "x-dead-letter-exchange";
-    private static final String DEAD_LETTER_KEY = "x-dead-letter-routing-key";
 
     public VirtualHostPolicies {
         policies = policies.stream()
@@ -48,28 +44,9 @@ public record VirtualHostPolicies(List<AddressPolicy> policies, String defaultQu
     }
 
     /** Returns the alternate exchange that a policy gives an exchange, or null. */
-    public String alternateOf(String exchange) {
+    public @Nullable String alternateOf(String exchange) {
         List<AddressPolicy> found = ofExchange(exchange);
         return found.isEmpty() ? null : (String) found.getFirst().arguments().get("alternate-exchange");
-    }
-
-    /**
-     * Combines a queue's arguments with its policies. As in RabbitMQ, the lowest number wins. Otherwise an argument
-     * overrides the operator policy, which overrides the policy. Returns the same map if no policy matches.
-     */
-    public Map<String, Object> argumentsOf(QueueSpec queue) {
-        List<AddressPolicy> found = of(queue);
-        if (found.isEmpty()) {
-            return queue.arguments();
-        }
-        Map<String, Object> all = new HashMap<>(queue.arguments());
-        for (AddressPolicy policy : found.reversed()) {
-            policy.arguments().forEach((name, value) -> all.merge(name, value, VirtualHostPolicies::stricter));
-        }
-        if (all.get(DEAD_LETTER_EXCHANGE) == null) {
-            all.remove(DEAD_LETTER_KEY);
-        }
-        return all;
     }
 
     /** Returns the lower of two numbers, of which a negative one is unlimited, or else the preferred value. */
@@ -83,7 +60,7 @@ public record VirtualHostPolicies(List<AddressPolicy> policies, String defaultQu
      *
      * @param existing the queue with that name, whose type stays; or null
      */
-    public QueueSpec withDefaultType(QueueSpec queue, QueueSpec existing) {
+    public QueueSpec withDefaultType(QueueSpec queue, @Nullable QueueSpec existing) {
         boolean applies = !defaultQueueType.equals(VirtualHostMetadata.CLASSIC)
                 && queue.arguments().get(QueueSpec.TYPE) == null
                 && queue.durable() && !queue.exclusive() && !queue.autoDelete()

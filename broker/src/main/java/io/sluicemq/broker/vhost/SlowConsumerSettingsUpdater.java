@@ -109,7 +109,7 @@ final class SlowConsumerSettingsUpdater {
     }
 
     private AppliedSettings resolve(Queue queue) {
-        SlowConsumerSettings byName = settings.slowConsumerSettingsByName(queue.spec());
+        SlowConsumerSettings byName = settings.ruleOf(queue.spec()).slowConsumer();
         SlowConsumerSettings rule = byName != null ? byName : topics.rule(queue.name());
         return rule == null ? NONE : new AppliedSettings(rule, kind(queue, topics.has(queue.name())));
     }

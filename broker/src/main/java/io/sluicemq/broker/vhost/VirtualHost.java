@@ -379,7 +379,7 @@ public final class VirtualHost implements RoutingView {
     }
 
     DeadLetterSettings deadLetterSettings(QueueSpec queue) {
-        return settings.get().deadLetterSettingsOf(queue);
+        return settings.get().ruleOf(queue).deadLetterSettings();
     }
 
     /** Creates the dead-letter and expiry queues that a queue needs. Call on the topology's loop. */

@@ -2,6 +2,11 @@ package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static io.sluicemq.broker.engine.TestBroker.persistent;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.DEAD_LETTER_ADDRESS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_DELIVERY_ATTEMPTS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.PAGE_LIMIT_BYTES;
 import static io.sluicemq.broker.settings.AddressFullPolicy.BLOCK;
 import static io.sluicemq.broker.settings.AddressFullPolicy.DROP;
 import static io.sluicemq.broker.settings.AddressFullPolicy.FAIL;
@@ -25,8 +30,8 @@ import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
@@ -46,19 +51,19 @@ class AddressModelTest {
     private JournaledTestBroker broker;
     private TestClient client;
 
-    private static Rule limit(String match, AddressFullPolicy policy, long messages) {
-        return new Rule(match, null, messages, policy, null, null, null, null);
+    private static AddressRule limit(String match, AddressFullPolicy policy, long messages) {
+        return AddressRule.of(match).with(MAX_SIZE_MESSAGES, messages).with(ADDRESS_FULL_POLICY, policy);
     }
 
-    private static Rule deadLetters(int attempts, String queue) {
-        return new Rule("#", null, null, null, null, null, null, null, attempts, queue, null);
+    private static AddressRule deadLetters(int attempts, String queue) {
+        return AddressRule.of("#").with(MAX_DELIVERY_ATTEMPTS, attempts).with(DEAD_LETTER_ADDRESS, queue);
     }
 
-    private static JournaledTestBroker.Setup setup(Rule... rules) {
+    private static JournaledTestBroker.Setup setup(AddressRule... rules) {
         return new JournaledTestBroker.Setup(2).withAddressSettings(new AddressSettings(List.of(rules)));
     }
 
-    private void start(Rule... rules) {
+    private void start(AddressRule... rules) {
         use(JournaledTestBroker.open(setup(rules)));
     }
 
@@ -67,7 +72,7 @@ class AddressModelTest {
         client = broker.connect(1);
     }
 
-    private void reload(Rule... rules) {
+    private void reload(AddressRule... rules) {
         broker.engine.addressSettings(new AddressSettings(List.of(rules)));
         broker.settle();
     }
@@ -194,8 +199,8 @@ class AddressModelTest {
 
     @Test
     void shouldApplyATopicsSlowConsumerSettingsToItsSubscriptions() {
-        start(new Rule("ticks", new SlowConsumerSettings(-1, 2, -1, -1, SlowConsumerSettings.DEFAULT_PERIOD_NANOS,
-                SlowConsumerPolicy.CYCLE, false, ConsumerTarget.DisconnectScope.CHANNEL)));
+        start(AddressRule.of("ticks")
+                .withSlowConsumer(new SlowConsumerSettings(-1, 2, -1, -1, SlowConsumerSettings.DEFAULT_PERIOD_NANOS, SlowConsumerPolicy.CYCLE, false, ConsumerTarget.DisconnectScope.CHANNEL)));
         subscribe("a", "ticks");
         publish("ticks", 5).result();
         assertThat(client.depth("a")).isEqualTo(2);
@@ -231,7 +236,9 @@ class AddressModelTest {
     void shouldBlockAtThePageLimitUntilAReloadRemovesIt() {
         start();
         bind("a", "audit");
-        reload(new Rule("audit", null, null, PAGE, null, 3L * Message.OVERHEAD_BYTES, null, null));
+        reload(AddressRule.of("audit")
+                .with(ADDRESS_FULL_POLICY, PAGE)
+                .with(PAGE_LIMIT_BYTES, 3L * Message.OVERHEAD_BYTES));
         RecordingCallback<Void> blocked = publish("audit", 3);
         assertThat(blocked.done).isFalse();
 

@@ -1,6 +1,9 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.RESUME_THRESHOLD;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.Delivery;
@@ -10,8 +13,8 @@ import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -98,11 +101,13 @@ class BlockedPublishOrderTest {
     }
 
     private static void limits(TestBroker broker, SplittableRandom random) {
-        List<Rule> rules = new ArrayList<>();
+        List<AddressRule> rules = new ArrayList<>();
         for (String name : List.of("a", "b", "c", "amq.fanout")) {
             if (random.nextInt(4) > 0) {
-                rules.add(new Rule(name, null, 1L + random.nextInt(4), AddressFullPolicy.BLOCK,
-                        random.nextBoolean() ? 80 : 0, null, null, null));
+                rules.add(AddressRule.of(name)
+                        .with(MAX_SIZE_MESSAGES, 1L + random.nextInt(4))
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK)
+                        .with(RESUME_THRESHOLD, random.nextBoolean() ? 80 : 0));
             }
         }
         broker.engine.addressSettings(new AddressSettings(rules));
@@ -127,8 +132,8 @@ class BlockedPublishOrderTest {
         first.declares("a", Map.of());
         first.declares("b", Map.of());
         broker.engine.addressSettings(new AddressSettings(List.of(
-                new Rule("a", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null),
-                new Rule("b", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
+                AddressRule.of("a").with(MAX_SIZE_MESSAGES, 1L).with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK),
+                AddressRule.of("b").with(MAX_SIZE_MESSAGES, 1L).with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
         broker.settle();
         for (int owner = 0; owner < 2; owner++) {
             first.publishes(message("", "a", "held"));

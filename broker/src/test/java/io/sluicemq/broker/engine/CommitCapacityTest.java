@@ -1,6 +1,8 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
@@ -14,8 +16,8 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.util.List;
@@ -37,7 +39,9 @@ class CommitCapacityTest {
         BrokerConfig config = new BrokerConfig(List.of("/"), 1L << 40, () -> "n");
         AddressLimits limits = new AddressLimits(
                 AddressLimits.NONE, 2, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE, false);
-        Rule rule = new Rule(limited, null, 2L, AddressFullPolicy.BLOCK, null, null, null, null);
+        AddressRule rule = AddressRule.of(limited)
+                .with(MAX_SIZE_MESSAGES, 2L)
+                .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK);
         config = limited.equals("/")
                 ? config.withVirtualHostLimits(Map.of("/", limits))
                 : config.withAddressSettings(new AddressSettings(List.of(rule)));

@@ -1,6 +1,8 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.Delivery.Outcome;
@@ -11,8 +13,8 @@ import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.util.List;
@@ -23,8 +25,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** A commit that dead-letters a message from a full address may replace that message. */
 class CommitDeadLetterTest {
 
-    private static Rule blockAtOne(String address) {
-        return new Rule(address, null, 1L, AddressFullPolicy.BLOCK, null, null, null, null);
+    private static AddressRule blockAtOne(String address) {
+        return AddressRule.of(address).with(MAX_SIZE_MESSAGES, 1L).with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK);
     }
 
     @ParameterizedTest

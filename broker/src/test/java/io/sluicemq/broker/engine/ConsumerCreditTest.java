@@ -1,6 +1,8 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.ConsumerHandle;
@@ -12,6 +14,7 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import java.util.List;
 import java.util.Map;
@@ -363,7 +366,9 @@ class ConsumerCreditTest {
         client.declares("full", Map.of());
         client.declares("q2", Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "full"));
         broker.engine.addressSettings(new AddressSettings(
-                List.of(new AddressSettings.Rule("full", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
+                List.of(AddressRule.of("full")
+                        .with(MAX_SIZE_MESSAGES, 1L)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
         broker.settle();
         publisher.publishes(message("", "full", "held"));
         for (int i = 0; i < 1_100; i++) {

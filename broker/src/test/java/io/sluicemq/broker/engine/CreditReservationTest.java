@@ -1,6 +1,10 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.BLOCK_TIMEOUT;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -18,8 +22,9 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -39,12 +44,15 @@ class CreditReservationTest {
     private final TestClient first = broker.connect(0);
     private final TestClient second = broker.connect(1);
 
-    private static Rule rule(String match, AddressFullPolicy policy, Long maxBytes, Long maxMessages, Long holdMillis) {
-        return new Rule(match, maxBytes, maxMessages, policy, null, null,
-                holdMillis == null ? null : TimeUnit.MILLISECONDS.toNanos(holdMillis), null);
+    private static AddressRule rule(String match, AddressFullPolicy policy, Long maxBytes, Long maxMessages, Long holdMillis) {
+        return AddressRule.of(match)
+                .with(MAX_SIZE_BYTES, maxBytes)
+                .with(MAX_SIZE_MESSAGES, maxMessages)
+                .with(ADDRESS_FULL_POLICY, policy)
+                .with(BLOCK_TIMEOUT, holdMillis == null ? null : Duration.ofMillis(holdMillis));
     }
 
-    private void limit(Rule... rules) {
+    private void limit(AddressRule... rules) {
         broker.engine.addressSettings(new AddressSettings(List.of(rules)));
         broker.settle();
     }

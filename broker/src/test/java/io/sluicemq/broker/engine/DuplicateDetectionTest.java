@@ -1,5 +1,7 @@
 package io.sluicemq.broker.engine;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.Delivery.Outcome;
@@ -8,6 +10,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import java.util.List;
 import java.util.Map;
@@ -89,7 +92,9 @@ class DuplicateDetectionTest {
     void shouldReleaseTheCapacityOfADuplicate() {
         client.declaresDurable("q", Map.of());
         broker.engine.addressSettings(new AddressSettings(
-                List.of(new AddressSettings.Rule("q", null, 2L, AddressFullPolicy.FAIL, null, null, null, null))));
+                List.of(AddressRule.of("q")
+                        .with(MAX_SIZE_MESSAGES, 2L)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.FAIL))));
         broker.settle();
 
         List.of("a", "a", "a", "b").forEach(id -> publish(id).result());

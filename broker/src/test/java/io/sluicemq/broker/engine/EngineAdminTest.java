@@ -1,5 +1,7 @@
 package io.sluicemq.broker.engine;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -27,6 +29,7 @@ import io.sluicemq.broker.admin.EngineAdmin;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
@@ -192,9 +195,12 @@ class EngineAdminTest {
 
     @Test
     void shouldReportBlockedFullAndOmittedAddresses() {
-        broker.engine.addressSettings(new AddressSettings(List.of(new AddressSettings.Rule(
-                "full.*", null, 2L, AddressFullPolicy.DROP, null, null, null, null),
-                new AddressSettings.Rule("held", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
+        broker.engine.addressSettings(new AddressSettings(List.of(AddressRule.of("full.*")
+                .with(MAX_SIZE_MESSAGES, 2L)
+                .with(ADDRESS_FULL_POLICY, AddressFullPolicy.DROP),
+                AddressRule.of("held")
+                        .with(MAX_SIZE_MESSAGES, 1L)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
         for (String name : List.of("full.1", "full.2", "full.3", "held", "free")) {
             declare(name, Map.of());
             for (int i = 0; i < 2; i++) {
@@ -232,7 +238,9 @@ class EngineAdminTest {
         declare("from", Map.of());
         declare("held", Map.of());
         broker.engine.addressSettings(new AddressSettings(List.of(
-                new AddressSettings.Rule("held", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
+                AddressRule.of("held")
+                        .with(MAX_SIZE_MESSAGES, 1L)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
         settled(operations.publish(ANN, "/", to("held", "first")));
         settled(operations.publish(ANN, "/", to("from", "a")));
 
@@ -268,7 +276,9 @@ class EngineAdminTest {
         declare("from", Map.of());
         declare("held", Map.of());
         broker.engine.addressSettings(new AddressSettings(List.of(
-                new AddressSettings.Rule("held", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
+                AddressRule.of("held")
+                        .with(MAX_SIZE_MESSAGES, 1L)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
         settled(operations.publish(ANN, "/", to("held", "first")));
         settled(operations.publish(ANN, "/", to("from", "a")));
         CompletableFuture<MessageMoveResult> moved =

@@ -1,13 +1,15 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
@@ -39,7 +41,9 @@ class FanOutWorkTest {
     @Test
     void shouldAdmitBlockedPublishesOverSeveralIterations() {
         broker.engine.addressSettings(new AddressSettings(
-                List.of(new Rule("q0", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
+                List.of(AddressRule.of("q0")
+                        .with(MAX_SIZE_MESSAGES, 1L)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
         broker.settle();
         client.does(() -> publish(200));
         Queue local = broker.engine.context(0).queues.iterator().next();

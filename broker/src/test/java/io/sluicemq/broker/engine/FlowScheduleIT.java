@@ -1,6 +1,12 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.BLOCK_TIMEOUT;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.PAGE_LIMIT_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.RESUME_THRESHOLD;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
@@ -27,10 +33,11 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.testkit.ManualLoopGroup;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -113,25 +120,23 @@ class FlowScheduleIT {
             host = ((ServerSession) admin.client).host();
         }
 
-        private static AddressLimits limits(Rule rule) {
+        private static AddressLimits limits(AddressRule rule) {
             return new AddressSettings(List.of(rule)).limitsOf(rule.match());
         }
 
-        Rule rule(String match, AddressFullPolicy policy) {
+        AddressRule rule(String match, AddressFullPolicy policy) {
             boolean byBytes = random.nextInt(3) == 0;
-            return new Rule(
-                    match,
-                    byBytes ? 800L + random.nextInt(2000) : null,
-                    byBytes && random.nextBoolean() ? null : 1L + random.nextInt(6),
-                    policy,
-                    random.nextBoolean() ? null : random.nextInt(101),
-                    policy == AddressFullPolicy.PAGE && random.nextBoolean() ? 1000L : null,
-                    random.nextInt(4) == 0 ? TimeUnit.MILLISECONDS.toNanos(30) : null,
-                    null);
+            return AddressRule.of(match)
+                    .with(MAX_SIZE_BYTES, byBytes ? 800L + random.nextInt(2000) : null)
+                    .with(MAX_SIZE_MESSAGES, byBytes && random.nextBoolean() ? null : 1L + random.nextInt(6))
+                    .with(ADDRESS_FULL_POLICY, policy)
+                    .with(RESUME_THRESHOLD, random.nextBoolean() ? null : random.nextInt(101))
+                    .with(PAGE_LIMIT_BYTES, policy == AddressFullPolicy.PAGE && random.nextBoolean() ? 1000L : null)
+                    .with(BLOCK_TIMEOUT, random.nextInt(4) == 0 ? Duration.ofMillis(30) : null);
         }
 
         AddressSettings settings() {
-            List<Rule> rules = new ArrayList<>();
+            List<AddressRule> rules = new ArrayList<>();
             for (String queue : QUEUES) {
                 if (random.nextInt(4) > 0) {
                     rules.add(rule(queue, policy()));

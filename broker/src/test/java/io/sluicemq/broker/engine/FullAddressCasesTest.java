@@ -1,6 +1,10 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.BLOCK_TIMEOUT;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
@@ -21,10 +25,11 @@ import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.testkit.ManualLoopGroup;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -54,11 +59,11 @@ class FullAddressCasesTest {
         second = broker.connect(1);
     }
 
-    private static Rule rule(String match, AddressFullPolicy policy, long messages) {
-        return new Rule(match, null, messages, policy, null, null, null, null);
+    private static AddressRule rule(String match, AddressFullPolicy policy, long messages) {
+        return AddressRule.of(match).with(MAX_SIZE_MESSAGES, messages).with(ADDRESS_FULL_POLICY, policy);
     }
 
-    private void limit(Rule... rules) {
+    private void limit(AddressRule... rules) {
         broker.engine.addressSettings(new AddressSettings(List.of(rules)));
         broker.settle();
     }
@@ -224,7 +229,10 @@ class FullAddressCasesTest {
     @Test
     void shouldRejectAfterTheBlockTimeout() {
         first.declares("q", Map.of());
-        limit(new Rule("q", null, 1L, AddressFullPolicy.BLOCK, null, null, 50 * MILLI, null));
+        limit(AddressRule.of("q")
+                .with(MAX_SIZE_MESSAGES, 1L)
+                .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK)
+                .with(BLOCK_TIMEOUT, Duration.ofMillis(50)));
         publish(first, "q", "held");
         RecordingCallback<Void> waiting = publish(second, "q", "waiting");
         broker.loops.advance(30 * MILLI);
@@ -251,9 +259,9 @@ class FullAddressCasesTest {
     @Test
     void shouldRejectAMessageLargerThanTheLimit() {
         first.declares("q", Map.of());
-        limit(new Rule("q", 1000L, null, AddressFullPolicy.BLOCK, null, null, null, null));
+        limit(AddressRule.of("q").with(MAX_SIZE_BYTES, 1000L).with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK));
         assertThat(publish(first, "q", "x".repeat(1000)).error()).isInstanceOf(BrokerError.AddressFull.class);
-        limit(new Rule("q", 1000L, null, AddressFullPolicy.RING, null, null, null, null));
+        limit(AddressRule.of("q").with(MAX_SIZE_BYTES, 1000L).with(ADDRESS_FULL_POLICY, AddressFullPolicy.RING));
         publish(first, "q", "small");
         publish(first, "q", "x".repeat(1000));
         assertThat(taken("q")).as("the ring drops an oversized message without evicting others")
@@ -453,12 +461,12 @@ class FullAddressCasesTest {
 
     /** Full queues that dead-letter to each other make progress without consumers. */
     private void circle(List<String> names, int each) {
-        List<Rule> rules = new ArrayList<>();
+        List<AddressRule> rules = new ArrayList<>();
         for (int i = 0; i < names.size(); i++) {
             first.declares(names.get(i), lettersTo(names.get((i + 1) % names.size())));
             rules.add(rule(names.get(i), AddressFullPolicy.BLOCK, each));
         }
-        limit(rules.toArray(Rule[]::new));
+        limit(rules.toArray(AddressRule[]::new));
         Map<String, List<Delivery>> held = new HashMap<>();
         for (String name : names) {
             for (int i = 0; i < each; i++) {
@@ -553,8 +561,8 @@ class FullAddressCasesTest {
         first.declares("a", lettersTo("b"));
         first.declares("b", lettersTo("a"));
         long limit = 200L * (Message.OVERHEAD_BYTES + 10);
-        limit(new Rule("a", limit, null, AddressFullPolicy.BLOCK, null, null, null, null),
-                new Rule("b", limit, null, AddressFullPolicy.BLOCK, null, null, null, null));
+        limit(AddressRule.of("a").with(MAX_SIZE_BYTES, limit).with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK),
+                AddressRule.of("b").with(MAX_SIZE_BYTES, limit).with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK));
         for (int i = 0; i < 200; i++) {
             publish(first, "a", "small");
         }

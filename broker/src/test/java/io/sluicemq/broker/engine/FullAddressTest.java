@@ -1,6 +1,9 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
@@ -13,8 +16,8 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -30,7 +33,10 @@ class FullAddressTest {
 
     private void limit(String match, AddressFullPolicy policy, Long maxBytes, Long maxMessages) {
         broker.engine.addressSettings(new AddressSettings(
-                List.of(new Rule(match, maxBytes, maxMessages, policy, null, null, null, null))));
+                List.of(AddressRule.of(match)
+                        .with(MAX_SIZE_BYTES, maxBytes)
+                        .with(MAX_SIZE_MESSAGES, maxMessages)
+                        .with(ADDRESS_FULL_POLICY, policy))));
         broker.settle();
     }
 
@@ -90,7 +96,9 @@ class FullAddressTest {
             client.publishesConfirmed(message("", "q", "q" + i, true, priority, Message.NO_TTL)).result();
         }
         AddressSettings ring = new AddressSettings(
-                List.of(new Rule("q", null, 3L, AddressFullPolicy.RING, null, null, null, null)));
+                List.of(AddressRule.of("q")
+                        .with(MAX_SIZE_MESSAGES, 3L)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.RING)));
         JournaledTestBroker after = before.stopAndReopen(before.setup.withAddressSettings(ring));
         assertThat(after.connect(0).depth("q")).isEqualTo(3);
         assertThat(after.counters().get(Counter.DROPPED_BY_POLICY)).isEqualTo(3);
@@ -109,7 +117,9 @@ class FullAddressTest {
         });
         assertThat(first.depth("q")).isEqualTo(20_000);
         AddressSettings ring = new AddressSettings(
-                List.of(new Rule("q", null, 5L, AddressFullPolicy.RING, null, null, null, null)));
+                List.of(AddressRule.of("q")
+                        .with(MAX_SIZE_MESSAGES, 5L)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.RING)));
         broker.engine.addressSettings(ring);
         List<Integer> dropped = new ArrayList<>();
         for (int before = 20_000, turns = 0; before > 5; turns++) {

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.engine;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
@@ -11,6 +13,7 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerTopicRules;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
@@ -42,7 +45,7 @@ class InboundStreamTest {
 
     private void limitToOneMessage(AddressFullPolicy policy) {
         broker.engine.addressSettings(new AddressSettings(
-                List.of(new AddressSettings.Rule("q", null, 1L, policy, null, null, null, null))));
+                List.of(AddressRule.of("q").with(MAX_SIZE_MESSAGES, 1L).with(ADDRESS_FULL_POLICY, policy))));
         broker.settle();
     }
 

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.engine;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
@@ -12,8 +14,8 @@ import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -142,7 +144,9 @@ class LargeTransactionTest {
     @Test
     void shouldCompactAndRecoverTheRemainingTargetAfterOthersAreDropped() {
         begin(SETUP.withAddressSettings(new AddressSettings(
-                List.of(new Rule("b", null, 1L, AddressFullPolicy.DROP, null, null, null, null)))));
+                List.of(AddressRule.of("b")
+                        .with(MAX_SIZE_MESSAGES, 1L)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.DROP)))));
         publish(true, 0);
         checkpointAndCompact();
         client.<Long>asks(reply -> client.client.topology().deleteQueue("temporary", false, false, reply)).result();

@@ -1,6 +1,9 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.DEAD_LETTER_ADDRESS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.Counter;
@@ -12,8 +15,8 @@ import io.sluicemq.broker.engine.ConsumerFilterTest.Every;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
@@ -164,8 +167,10 @@ class MatchingWorkTest {
 
     @Test
     void shouldHoldARefusedMessageWhileItsDeadLetterAddressIsRemoved() {
-        Rule toDead = new Rule("q", null, null, null, null, null, null, null, null, "dead", null);
-        Rule tooSmall = new Rule("dead", 10L, null, AddressFullPolicy.FAIL, null, null, null, null);
+        AddressRule toDead = AddressRule.of("q").with(DEAD_LETTER_ADDRESS, "dead");
+        AddressRule tooSmall = AddressRule.of("dead")
+                .with(MAX_SIZE_BYTES, 10L)
+                .with(ADDRESS_FULL_POLICY, AddressFullPolicy.FAIL);
         reload(toDead, tooSmall);
         client.declares("q", Map.of("x-filter", "" + (MessageFilter.MAX_COST + 1)));
         client.publishesConfirmed(message("", "q", "m0")).result();
@@ -176,7 +181,7 @@ class MatchingWorkTest {
         assertThat(client.depth("dead")).isOne();
     }
 
-    private void reload(Rule... rules) {
+    private void reload(AddressRule... rules) {
         broker.engine.addressSettings(new AddressSettings(List.of(rules)));
         broker.settle();
     }

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.engine;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.BrokerAdmin;
@@ -9,8 +11,8 @@ import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -37,7 +39,9 @@ class MetricsCollectorTest {
 
     private void limit(String queue, long bytes) {
         broker.engine.addressSettings(new AddressSettings(
-                List.of(new Rule(queue, bytes, null, AddressFullPolicy.BLOCK, null, null, null, null))));
+                List.of(AddressRule.of(queue)
+                        .with(MAX_SIZE_BYTES, bytes)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
         broker.settle();
     }
 

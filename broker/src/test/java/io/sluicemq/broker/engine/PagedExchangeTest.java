@@ -1,6 +1,9 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.Delivery.Outcome;
@@ -9,8 +12,8 @@ import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -33,9 +36,11 @@ class PagedExchangeTest {
     @BeforeEach
     void limits() {
         broker.engine.addressSettings(new AddressSettings(List.of(
-                new Rule(EXCHANGE, 1L << 20, null, AddressFullPolicy.BLOCK, null, null, null, null),
-                new Rule("one", null, 5L, AddressFullPolicy.PAGE, null, null, null, null),
-                new Rule("two", null, 5L, AddressFullPolicy.PAGE, null, null, null, null))));
+                AddressRule.of(EXCHANGE)
+                        .with(MAX_SIZE_BYTES, 1L << 20)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK),
+                AddressRule.of("one").with(MAX_SIZE_MESSAGES, 5L).with(ADDRESS_FULL_POLICY, AddressFullPolicy.PAGE),
+                AddressRule.of("two").with(MAX_SIZE_MESSAGES, 5L).with(ADDRESS_FULL_POLICY, AddressFullPolicy.PAGE))));
         broker.settle();
     }
 

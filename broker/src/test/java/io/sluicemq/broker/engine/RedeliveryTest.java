@@ -1,17 +1,21 @@
 package io.sluicemq.broker.engine;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_REDELIVERY_DELAY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.REDELIVERY_DELAY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.REDELIVERY_DELAY_MULTIPLIER;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueGauges;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -38,9 +42,10 @@ class RedeliveryTest {
     }
 
     private void configureDelay(long millis) {
-        RedeliveryBackoff backoff = new RedeliveryBackoff(millis, 2.0, 3000L);
-        broker.engine.addressSettings(new AddressSettings(List.of(new AddressSettings.Rule(
-                "q", null, null, null, null, null, null, null, null, null, null, backoff, null, null))));
+        broker.engine.addressSettings(new AddressSettings(List.of(AddressRule.of("q")
+                .with(REDELIVERY_DELAY, Duration.ofMillis(millis))
+                .with(REDELIVERY_DELAY_MULTIPLIER, 2.0)
+                .with(MAX_REDELIVERY_DELAY, Duration.ofSeconds(3)))));
         broker.settle();
     }
 

@@ -1,6 +1,10 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.DEAD_LETTER_ADDRESS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
@@ -11,8 +15,8 @@ import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
@@ -28,7 +32,7 @@ class ReliableDeadLetterTest {
     private static final Map<String, Object> EXPIRING = Map.of(
             "x-dead-letter-exchange", "amq.fanout", "x-dead-letter-strategy", "at-least-once", "x-message-ttl", 0);
     private static final Map<String, Object> REJECT_AT_TWO = Map.of("x-max-length", 2, "x-overflow", "reject-publish");
-    private static final Rule TO_DEAD = new Rule("q", null, null, null, null, null, null, null, null, "dead", null);
+    private static final AddressRule TO_DEAD = AddressRule.of("q").with(DEAD_LETTER_ADDRESS, "dead");
 
     private JournaledTestBroker broker;
     private TestClient client;
@@ -78,7 +82,7 @@ class ReliableDeadLetterTest {
     @Test
     void shouldHoldAnOversizedMessageUntilTheLimitIsRaised() {
         start(Map.of("x-message-ttl", 0), TO_DEAD,
-                new Rule("dead", 10L, null, AddressFullPolicy.FAIL, null, null, null, null));
+                AddressRule.of("dead").with(MAX_SIZE_BYTES, 10L).with(ADDRESS_FULL_POLICY, AddressFullPolicy.FAIL));
         publish(2);
         assertThat(pending()).isEqualTo(2);
 
@@ -225,7 +229,9 @@ class ReliableDeadLetterTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void shouldKeepPoisonMessagesWhileTheirDefaultQueueIsFull(boolean checkpoint) {
-        start(Map.of(), new Rule("ActiveMQ.DLQ", null, 1L, AddressFullPolicy.FAIL, null, null, null, null));
+        start(Map.of(), AddressRule.of("ActiveMQ.DLQ")
+                .with(MAX_SIZE_MESSAGES, 1L)
+                .with(ADDRESS_FULL_POLICY, AddressFullPolicy.FAIL));
         publish(3);
         for (int i = 0; i < 3; i++) {
             client.settles(client.gets("q"), Outcome.POISONED).result();
@@ -237,11 +243,11 @@ class ReliableDeadLetterTest {
         assertDrains("ActiveMQ.DLQ", 0, 3);
     }
 
-    private static Rule limit(AddressFullPolicy policy) {
-        return new Rule("dead", null, 1L, policy, null, null, null, null);
+    private static AddressRule limit(AddressFullPolicy policy) {
+        return AddressRule.of("dead").with(MAX_SIZE_MESSAGES, 1L).with(ADDRESS_FULL_POLICY, policy);
     }
 
-    private void start(Map<String, Object> arguments, Rule... rules) {
+    private void start(Map<String, Object> arguments, AddressRule... rules) {
         broker = JournaledTestBroker.open(
                 new JournaledTestBroker.Setup(2).withAddressSettings(new AddressSettings(List.of(rules))));
         client = broker.connect(1);

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.engine;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
@@ -12,8 +14,8 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -92,7 +94,9 @@ class ScheduledDeliveryTest {
             publishes("m" + i, durable, 50);
         }
         broker.engine.addressSettings(new AddressSettings(
-                List.of(new Rule("q", null, 2L, AddressFullPolicy.RING, null, null, null, null))));
+                List.of(AddressRule.of("q")
+                        .with(MAX_SIZE_MESSAGES, 2L)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.RING))));
         broker.settle();
         assertThat(broker.queue("q").gauges().delayed()).isEqualTo(4);
         broker.advanceMillis(50);

@@ -5,12 +5,14 @@ import static io.sluicemq.broker.engine.SlowConsumerTestBroker.acceptAll;
 import static io.sluicemq.broker.engine.SlowConsumerTestBroker.acceptsAtOnce;
 import static io.sluicemq.broker.engine.SlowConsumerTestBroker.count;
 import static io.sluicemq.broker.engine.SlowConsumerTestBroker.rule;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.BLOCK_TIMEOUT;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerSpec;
-import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
@@ -18,11 +20,12 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 /** The {@code flow} policy, which blocks producers while a consumer is slow. */
@@ -122,10 +125,11 @@ class SlowConsumerFlowTest {
 
     @Test
     void shouldNameTheCauseInABlockTimeout() {
-        at.rules(new AddressSettings(List.of(new AddressSettings.Rule(
-                "q", null, 1_000L, AddressFullPolicy.BLOCK, null, null, TimeUnit.SECONDS.toNanos(2), null, null, null,
-                null, RedeliveryBackoff.UNSET,
-                count(SlowConsumerPolicy.FLOW, 10), null))));
+        at.rules(new AddressSettings(List.of(AddressRule.of("q")
+                .with(MAX_SIZE_MESSAGES, 1_000L)
+                .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK)
+                .with(BLOCK_TIMEOUT, Duration.ofSeconds(2))
+                .withSlowConsumer(count(SlowConsumerPolicy.FLOW, 10)))));
         at.client.declares("q", Map.of());
         at.closingConsumer(at.client, "q", 5);
         at.publish("q", 20);

@@ -8,6 +8,7 @@ import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
@@ -134,7 +135,8 @@ class SlowConsumerSettingsResolverProperties {
                 }
             }
             settings = new AddressSettings(
-                    (bits >> KEYS.size() & 1) != 0 ? List.of(new AddressSettings.Rule("own", rule(100))) : List.of(),
+                    (bits >> KEYS.size() & 1) != 0 ? List.of(AddressRule.of("own")
+                            .withSlowConsumer(rule(100))) : List.of(),
                     new SlowConsumerTopicRules(topics));
             broker.engine.addressSettings(settings);
             broker.settle();

@@ -11,6 +11,7 @@ import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
@@ -53,7 +54,7 @@ final class SlowConsumerTestBroker {
     }
 
     void queueRule(String match, SlowConsumerSettings rule) {
-        rules(new AddressSettings(List.of(new AddressSettings.Rule(match, rule))));
+        rules(new AddressSettings(List.of(AddressRule.of(match).withSlowConsumer(rule))));
     }
 
     void topicRule(String key, SlowConsumerSettings rule) {

@@ -9,6 +9,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
@@ -55,7 +56,7 @@ class SlowPagedConsumerTest {
     @Test
     void shouldFlagASlowConsumerOfAPagedQueue() {
         rules(new AddressSettings(
-                List.of(new AddressSettings.Rule("q", rule(SlowConsumerPolicy.NOTIFY, NONE, NONE, 10)))));
+                List.of(AddressRule.of("q").withSlowConsumer(rule(SlowConsumerPolicy.NOTIFY, NONE, NONE, 10)))));
         client.declaresDurable("q", Map.of());
         publish("", "q", 3_000);
         assertThat(broker.queue("q").gauges().residentMessages()).isLessThan(1_000);

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.engine;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.ConsumerSpec;
@@ -10,6 +12,7 @@ import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import java.lang.ref.WeakReference;
 import java.util.ArrayList;
@@ -83,7 +86,9 @@ class UnackedPagingTest {
 
     private void limitDeadLetters(long messages) {
         broker.engine.addressSettings(new AddressSettings(List.of(
-                new AddressSettings.Rule("dead", null, messages, AddressFullPolicy.BLOCK, null, null, null, null))));
+                AddressRule.of("dead")
+                        .with(MAX_SIZE_MESSAGES, messages)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
         broker.settle();
     }
 

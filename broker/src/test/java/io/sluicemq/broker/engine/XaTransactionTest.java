@@ -1,6 +1,8 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.XaBranchView.Action;
@@ -20,8 +22,8 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import io.sluicemq.store.sim.SimulatedDisk.Loss;
 import java.util.ArrayList;
 import java.util.List;
@@ -215,7 +217,9 @@ class XaTransactionTest {
 
     private static Setup limited(String address) {
         return SETUP.withAddressSettings(new AddressSettings(
-                List.of(new Rule(address, null, 2L, AddressFullPolicy.BLOCK, null, null, null, null))));
+                List.of(AddressRule.of(address)
+                        .with(MAX_SIZE_MESSAGES, 2L)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
     }
 
     @ParameterizedTest

@@ -1,7 +1,10 @@
 package io.sluicemq.broker.settings;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.base.WildcardPattern;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -14,14 +17,14 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 
-/** Compares the pattern trie with a linear reference implementation. */
+/** Compares the lookup by literal prefix with a linear reference implementation. */
 class AddressSettingsProperties {
 
     @Property
     void shouldMatchTheReferenceImplementation(
-            @ForAll("rules") List<AddressSettings.Rule> rules, @ForAll("addresses") String address) {
-        List<AddressSettings.Rule> matching = new ArrayList<>();
-        for (AddressSettings.Rule rule : rules) {
+            @ForAll("rules") List<AddressRule> rules, @ForAll("addresses") String address) {
+        List<AddressRule> matching = new ArrayList<>();
+        for (AddressRule rule : rules) {
             if (matches(words(rule.match()), words(address))) {
                 matching.add(rule);
             }
@@ -29,9 +32,9 @@ class AddressSettingsProperties {
         matching.sort(mostSpecificFirst());
         long bytes = AddressLimits.NONE;
         long messages = AddressLimits.NONE;
-        for (AddressSettings.Rule rule : matching.reversed()) {
-            bytes = rule.maxBytes() == null ? bytes : rule.maxBytes();
-            messages = rule.maxMessages() == null ? messages : rule.maxMessages();
+        for (AddressRule rule : matching.reversed()) {
+            bytes = rule.find(MAX_SIZE_BYTES).orElse(bytes);
+            messages = rule.find(MAX_SIZE_MESSAGES).orElse(messages);
         }
 
         AddressLimits limits = new AddressSettings(rules).limitsOf(address);
@@ -41,8 +44,8 @@ class AddressSettingsProperties {
     }
 
     @Property
-    void shouldPreferAnExactName(@ForAll("rules") List<AddressSettings.Rule> rules, @ForAll("addresses") String name) {
-        List<AddressSettings.Rule> all = new ArrayList<>(rules);
+    void shouldPreferAnExactName(@ForAll("rules") List<AddressRule> rules, @ForAll("addresses") String name) {
+        List<AddressRule> all = new ArrayList<>(rules);
         all.removeIf(rule -> rule.match().equals(name));
         all.add(rule(name, 1_000L, null));
 
@@ -53,7 +56,7 @@ class AddressSettingsProperties {
     void shouldDetectEveryOverlap(
             @ForAll("patterns") String one, @ForAll("patterns") String two, @ForAll("addresses") String address) {
         if (matches(words(one), words(address)) && matches(words(two), words(address))) {
-            assertThat(AddressPattern.of(one).overlaps(AddressPattern.of(two))).isTrue();
+            assertThat(WildcardPattern.of(one).overlaps(WildcardPattern.of(two))).isTrue();
         }
     }
 
@@ -71,7 +74,7 @@ class AddressSettingsProperties {
         return first && matches(rest, address.subList(1, address.size()));
     }
 
-    private static Comparator<AddressSettings.Rule> mostSpecificFirst() {
+    private static Comparator<AddressRule> mostSpecificFirst() {
         return (one, two) -> {
             List<String> left = words(one.match());
             List<String> right = words(two.match());
@@ -100,8 +103,8 @@ class AddressSettingsProperties {
         return List.of(text.split("\\.", -1));
     }
 
-    private static AddressSettings.Rule rule(String match, Long bytes, Long messages) {
-        return new AddressSettings.Rule(match, bytes, messages, null, null, null, null, null);
+    private static AddressRule rule(String match, Long bytes, Long messages) {
+        return AddressRule.of(match).with(MAX_SIZE_BYTES, bytes).with(MAX_SIZE_MESSAGES, messages);
     }
 
     @Provide
@@ -116,11 +119,11 @@ class AddressSettingsProperties {
                 .ofMinSize(1)
                 .ofMaxSize(5)
                 .map(words -> String.join(".", words))
-                .filter(text -> AddressPattern.validate(text).isEmpty());
+                .filter(text -> WildcardPattern.validate(text).isEmpty());
     }
 
     @Provide
-    Arbitrary<List<AddressSettings.Rule>> rules() {
+    Arbitrary<List<AddressRule>> rules() {
         Arbitrary<Long> value = Arbitraries.longs().between(1, 100).injectNull(0.3);
         return Combinators.combine(patterns(), value, value)
                 .as(AddressSettingsProperties::rule)
@@ -129,7 +132,7 @@ class AddressSettingsProperties {
                 .map(AddressSettingsProperties::withoutRepetitions);
     }
 
-    private static List<AddressSettings.Rule> withoutRepetitions(List<AddressSettings.Rule> rules) {
+    private static List<AddressRule> withoutRepetitions(List<AddressRule> rules) {
         Set<String> seen = new HashSet<>();
         return rules.stream().filter(rule -> seen.add(rule.match())).toList();
     }

@@ -1,9 +1,23 @@
 package io.sluicemq.broker.settings;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.BLOCK_TIMEOUT;
+import static io.sluicemq.broker.settings.AddressConfigKeys.DEAD_LETTER_ADDRESS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.EXPIRY_ADDRESS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_DELIVERY_ATTEMPTS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.NO_ADDRESS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.PAGE_LIMIT_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.RESUME_THRESHOLD;
+import static io.sluicemq.broker.settings.AddressConfigKeys.UNCOOPERATIVE_PRODUCERS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.topology.DeadLetterSettings;
+import io.sluicemq.base.WildcardPattern;
+import io.sluicemq.broker.settings.AddressConfigKeys.UncooperativeProducerAction;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -81,10 +95,19 @@ class AddressSettingsTest {
     @Test
     void shouldMergeSettingsPerKey() {
         AddressSettings settings = new AddressSettings(List.of(
-                new AddressSettings.Rule("#", 100L, 10L, AddressFullPolicy.BLOCK, 50, 1000L, 7L, true),
-                new AddressSettings.Rule("a.#", null, 20L, null, null, null, null, null),
-                new AddressSettings.Rule("a.b", AddressLimits.NONE, null, AddressFullPolicy.RING, null, null, null,
-                        false)));
+                AddressRule.of("#")
+                        .with(MAX_SIZE_BYTES, 100L)
+                        .with(MAX_SIZE_MESSAGES, 10L)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK)
+                        .with(RESUME_THRESHOLD, 50)
+                        .with(PAGE_LIMIT_BYTES, 1000L)
+                        .with(BLOCK_TIMEOUT, Duration.ofNanos(7L))
+                        .with(UNCOOPERATIVE_PRODUCERS, UncooperativeProducerAction.CLOSE_CHANNEL),
+                AddressRule.of("a.#").with(MAX_SIZE_MESSAGES, 20L),
+                AddressRule.of("a.b")
+                        .with(MAX_SIZE_BYTES, AddressLimits.NONE)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.RING)
+                        .with(UNCOOPERATIVE_PRODUCERS, UncooperativeProducerAction.PAUSE)));
 
         assertThat(settings.limitsOf("x")).isEqualTo(
                 new AddressLimits(100, 10, AddressFullPolicy.BLOCK, 50, 1000, 7, true));
@@ -99,18 +122,20 @@ class AddressSettingsTest {
         AddressSettings settings = new AddressSettings(List.of(
                 failed("#", 10, "DLQ", null),
                 failed("a.#", null, "a.failed", "a.expired"),
-                failed("a.b", DeadLetterSettings.UNLIMITED, AddressSettings.NO_ADDRESS, null)));
+                failed("a.b", DeadLetterSettings.UNLIMITED, NO_ADDRESS, null)));
 
-        assertThat(settings.deadLetterSettingsOf("x")).isEqualTo(new DeadLetterSettings(10, "DLQ", null));
-        assertThat(settings.deadLetterSettingsOf("a.x")).isEqualTo(new DeadLetterSettings(10, "a.failed", "a.expired"));
-        assertThat(settings.deadLetterSettingsOf("a.b")).isEqualTo(new DeadLetterSettings(0, null, "a.expired"));
-        assertThat(AddressSettings.NONE.deadLetterSettingsOf("x")).isEqualTo(DeadLetterSettings.NONE);
+        assertThat(settings.ruleOf("x").deadLetterSettings()).isEqualTo(new DeadLetterSettings(10, "DLQ", null));
+        assertThat(settings.ruleOf("a.x").deadLetterSettings()).isEqualTo(new DeadLetterSettings(10, "a.failed", "a.expired"));
+        assertThat(settings.ruleOf("a.b").deadLetterSettings()).isEqualTo(new DeadLetterSettings(0, null, "a.expired"));
+        assertThat(AddressSettings.NONE.ruleOf("x").deadLetterSettings()).isEqualTo(DeadLetterSettings.NONE);
         assertThat(settings.limitsOf("a.b")).isEqualTo(AddressLimits.UNLIMITED);
     }
 
-    private static AddressSettings.Rule failed(String match, Integer attempts, String letters, String expired) {
-        return new AddressSettings.Rule(
-                match, null, null, null, null, null, null, null, attempts, letters, expired);
+    private static AddressRule failed(String match, Integer attempts, String letters, String expired) {
+        return AddressRule.of(match)
+                .with(MAX_DELIVERY_ATTEMPTS, attempts)
+                .with(DEAD_LETTER_ADDRESS, letters)
+                .with(EXPIRY_ADDRESS, expired);
     }
 
     @ParameterizedTest
@@ -152,15 +177,15 @@ class AddressSettingsTest {
         "a.#, b.#, false"
     })
     void shouldDetectOverlappingPatterns(String one, String two, boolean expected) {
-        assertThat(AddressPattern.of(one).overlaps(AddressPattern.of(two))).isEqualTo(expected);
-        assertThat(AddressPattern.of(two).overlaps(AddressPattern.of(one))).isEqualTo(expected);
+        assertThat(WildcardPattern.of(one).overlaps(WildcardPattern.of(two))).isEqualTo(expected);
+        assertThat(WildcardPattern.of(two).overlaps(WildcardPattern.of(one))).isEqualTo(expected);
     }
 
     /** The first has a limit of 1 byte, the second of 2, and so on. */
     private static AddressSettings settings(String... matches) {
-        List<AddressSettings.Rule> rules = new ArrayList<>();
+        List<AddressRule> rules = new ArrayList<>();
         for (String match : matches) {
-            rules.add(new AddressSettings.Rule(match, rules.size() + 1L, null, null, null, null, null, null));
+            rules.add(AddressRule.of(match).with(MAX_SIZE_BYTES, rules.size() + 1L));
         }
         return new AddressSettings(rules);
     }

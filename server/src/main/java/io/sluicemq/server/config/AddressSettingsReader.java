@@ -1,22 +1,36 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.topology.RedeliveryBackoff;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_SETTINGS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.BLOCK_TIMEOUT;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MATCH;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_REDELIVERY_DELAY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.PAGE_LIMIT_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.REDELIVERY_DELAY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.REDELIVERY_DELAY_MULTIPLIER;
+import static io.sluicemq.broker.settings.AddressConfigKeys.RESUME_THRESHOLD;
+import static io.sluicemq.broker.settings.AddressConfigKeys.SLOW_CONSUMER;
+import static io.sluicemq.broker.settings.AddressConfigKeys.UNCOOPERATIVE_PRODUCERS;
+
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.WildcardPattern;
+import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.broker.config.VirtualHostQuotas;
-import io.sluicemq.broker.settings.AddressConfigKeys;
-import io.sluicemq.broker.settings.AddressConfigKeys.UncooperativeProducerAction;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
-import io.sluicemq.broker.settings.AddressPattern;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,37 +47,35 @@ final class AddressSettingsReader {
             Set.of(AddressFullPolicy.DROP, AddressFullPolicy.FAIL, AddressFullPolicy.RING);
 
     private static final List<Option<?>> BLOCKING_OPTIONS =
-            List.of(AddressConfigKeys.RESUME_THRESHOLD, AddressConfigKeys.BLOCK_TIMEOUT,
-                    AddressConfigKeys.UNCOOPERATIVE_PRODUCERS);
+            List.of(RESUME_THRESHOLD, BLOCK_TIMEOUT, UNCOOPERATIVE_PRODUCERS);
 
     private static final List<Option<?>> BACKOFF_OPTIONS =
-            List.of(AddressConfigKeys.REDELIVERY_DELAY_MULTIPLIER, AddressConfigKeys.MAX_REDELIVERY_DELAY);
+            List.of(REDELIVERY_DELAY_MULTIPLIER, MAX_REDELIVERY_DELAY);
 
-    private static final Set<String> LIMITS =
-            Set.of(AddressConfigKeys.MAX_SIZE_BYTES.key(), AddressConfigKeys.MAX_SIZE_MESSAGES.key());
+    private static final List<Option<Long>> LIMITS = List.of(MAX_SIZE_BYTES, MAX_SIZE_MESSAGES);
 
     /** Replaces wildcards in sample names; unlikely to occur in a real address. */
     private static final String PLACEHOLDER = "\u0001";
 
-    private record PatternEntry(ConfigValues settings, String path, AddressPattern pattern, AddressSettings.Rule rule) {
+    private record PatternEntry(ConfigValues settings, String path, WildcardPattern pattern, AddressRule rule) {
 
         boolean hasLimit() {
-            return isLimit(rule.maxBytes()) || isLimit(rule.maxMessages());
+            return LIMITS.stream().anyMatch(this::limits);
         }
 
-        private static boolean isLimit(Long value) {
-            return value != null && value != AddressLimits.NONE;
+        boolean limits(Option<Long> key) {
+            return rule.find(key).orElse(AddressLimits.NONE) != AddressLimits.NONE;
         }
 
         /** Whether this entry removes every limit set by a less specific entry. */
         boolean removesLimitsOf(PatternEntry other) {
-            return pattern.compareTo(other.pattern) < 0
-                    && removes(rule.maxBytes(), other.rule.maxBytes())
-                    && removes(rule.maxMessages(), other.rule.maxMessages());
+            return WildcardPattern.MOST_SPECIFIC_FIRST.compare(pattern, other.pattern) < 0
+                    && LIMITS.stream().filter(other::limits).allMatch(key -> rule.has(key) && !limits(key));
         }
 
-        private static boolean removes(Long here, Long there) {
-            return !isLimit(there) || here != null && !isLimit(here);
+        /** Returns the first of the keys that this entry sets, to which an error can point. */
+        Optional<Option<?>> firstOf(Option<?>... keys) {
+            return Arrays.stream(keys).filter(rule::has).findFirst();
         }
 
         boolean hasInvalidLimit(List<ConfigProblem> problems) {
@@ -72,7 +84,7 @@ final class AddressSettingsReader {
                     .map(problem -> problem.suggestion() != null
                             ? problem.suggestion()
                             : problem.key().substring(path.length() + 1))
-                    .anyMatch(LIMITS::contains);
+                    .anyMatch(key -> LIMITS.stream().anyMatch(limit -> limit.key().equals(key)));
         }
 
         void reject(Option<?> option, String text, List<ConfigProblem> problems) {
@@ -84,25 +96,24 @@ final class AddressSettingsReader {
     private AddressSettingsReader() {}
 
     static AddressSettings addresses(List<ConfigValues> list, List<ConfigValues> topics, List<ConfigProblem> problems) {
-        Map<AddressPattern, PatternEntry> sections = new LinkedHashMap<>();
+        Map<String, PatternEntry> sections = new LinkedHashMap<>();
         for (int i = 0; i < list.size(); i++) {
             ConfigValues settings = list.get(i);
-            Optional<String> match = settings.find(AddressConfigKeys.MATCH);
+            Optional<String> match = settings.find(MATCH);
             if (match.isEmpty()) {
                 continue; // already reported by the YAML reader
             }
-            String path = path(AddressConfigKeys.ADDRESS_SETTINGS, i);
-            Optional<String> error = AddressPattern.validate(match.get());
+            String path = path(ADDRESS_SETTINGS, i);
+            Optional<String> error = WildcardPattern.validate(match.get());
             if (error.isPresent()) {
-                String key = path + "." + AddressConfigKeys.MATCH.key();
+                String key = path + "." + MATCH.key();
                 problems.add(ConfigProblem.of(
-                        settings.location(AddressConfigKeys.MATCH), key,
+                        settings.location(MATCH), key,
                         key + " '" + match.get() + "' " + error.get()));
                 continue;
             }
-            AddressPattern pattern = AddressPattern.of(match.get());
             // Duplicate patterns were already reported by the YAML reader or the builder.
-            sections.putIfAbsent(pattern, new PatternEntry(settings, path, pattern,
+            sections.putIfAbsent(match.get(), new PatternEntry(settings, path, WildcardPattern.of(match.get()),
                     rule(match.get(), settings, SlowConsumerConfigReader.read(settings, path, problems))));
         }
         List<PatternEntry> all = List.copyOf(sections.values());
@@ -121,42 +132,27 @@ final class AddressSettingsReader {
         return result;
     }
 
-    private static AddressSettings.Rule rule(String match, ConfigValues settings, SlowConsumerSettings consumer) {
-        return new AddressSettings.Rule(
-                match,
-                settings.find(AddressConfigKeys.MAX_SIZE_BYTES).orElse(null),
-                settings.find(AddressConfigKeys.MAX_SIZE_MESSAGES).orElse(null),
-                settings.find(AddressConfigKeys.ADDRESS_FULL_POLICY).orElse(null),
-                settings.find(AddressConfigKeys.RESUME_THRESHOLD).orElse(null),
-                settings.find(AddressConfigKeys.PAGE_LIMIT_BYTES).orElse(null),
-                settings.find(AddressConfigKeys.BLOCK_TIMEOUT)
-                        .map(limit -> limit.equals(AddressConfigKeys.NO_BLOCK_TIMEOUT)
-                                ? AddressLimits.NONE
-                                : limit.toNanos())
-                        .orElse(null),
-                settings.find(AddressConfigKeys.UNCOOPERATIVE_PRODUCERS)
-                        .map(action -> action == UncooperativeProducerAction.CLOSE_CHANNEL)
-                        .orElse(null),
-                settings.find(AddressConfigKeys.MAX_DELIVERY_ATTEMPTS).orElse(null),
-                settings.find(AddressConfigKeys.DEAD_LETTER_ADDRESS).orElse(null),
-                settings.find(AddressConfigKeys.EXPIRY_ADDRESS).orElse(null),
-                new RedeliveryBackoff(
-                        settings.find(AddressConfigKeys.REDELIVERY_DELAY).map(Duration::toMillis).orElse(null),
-                        settings.find(AddressConfigKeys.REDELIVERY_DELAY_MULTIPLIER).orElse(null),
-                        settings.find(AddressConfigKeys.MAX_REDELIVERY_DELAY).map(Duration::toMillis).orElse(null)),
-                consumer,
-                settings.find(AddressConfigKeys.CONSUMER_TIMEOUT).map(Duration::toMillis).orElse(null));
+    private static AddressRule rule(String match, ConfigValues settings, SlowConsumerSettings consumer) {
+        AddressRule rule = AddressRule.of(match).withSlowConsumer(consumer);
+        for (ConfigEntry entry : settings.section().entries()) {
+            if (entry instanceof Option<?> option && option != MATCH && settings.has(option)) {
+                rule = copy(option, settings, rule);
+            }
+        }
+        return rule;
+    }
+
+    private static <T> AddressRule copy(Option<T> option, ConfigValues settings, AddressRule rule) {
+        return rule.with(option, settings.get(option));
     }
 
     private static void checkRedelivery(PatternEntry section, List<PatternEntry> all, List<ConfigProblem> problems) {
-        Long initial = section.rule().redelivery().initialMillis();
-        Long max = section.rule().redelivery().maxMillis();
-        if (initial != null && max != null && max < initial) {
-            section.reject(AddressConfigKeys.MAX_REDELIVERY_DELAY, "must be at least redelivery-delay", problems);
+        Duration initial = section.rule().find(REDELIVERY_DELAY).orElse(Duration.ZERO);
+        if (section.rule().find(MAX_REDELIVERY_DELAY).filter(max -> max.compareTo(initial) < 0).isPresent()) {
+            section.reject(MAX_REDELIVERY_DELAY, "must be at least redelivery-delay", problems);
         }
         for (Option<?> option : BACKOFF_OPTIONS) {
-            if (section.settings().find(option).isPresent()
-                    && all.stream().allMatch(each -> each.rule().redelivery().initialMillis() == null)) {
+            if (section.rule().has(option) && all.stream().noneMatch(each -> each.rule().has(REDELIVERY_DELAY))) {
                 section.reject(option, "has no effect: it requires redelivery-delay", problems);
             }
         }
@@ -165,10 +161,9 @@ final class AddressSettingsReader {
     /** Rejects keys that have no effect under the entry's own policy. */
     private static boolean checkOwnKeys(PatternEntry section, List<ConfigProblem> problems) {
         int before = problems.size();
-        AddressFullPolicy policy = section.rule().policy();
-        if (policy != null && policy != AddressFullPolicy.PAGE
-                && PatternEntry.isLimit(section.rule().pageLimitBytes())) {
-            section.reject(AddressConfigKeys.PAGE_LIMIT_BYTES,
+        AddressFullPolicy policy = section.rule().find(ADDRESS_FULL_POLICY).orElse(null);
+        if (policy != null && policy != AddressFullPolicy.PAGE && section.limits(PAGE_LIMIT_BYTES)) {
+            section.reject(PAGE_LIMIT_BYTES,
                     "has no effect with " + describe(policy) + ": it requires address-full-policy page",
                     problems);
         }
@@ -186,7 +181,7 @@ final class AddressSettingsReader {
 
     /** Every policy except page needs a limit, from this entry or an overlapping one. */
     private static void checkLimit(PatternEntry section, List<PatternEntry> all, List<ConfigProblem> problems) {
-        AddressFullPolicy policy = section.rule().policy();
+        AddressFullPolicy policy = section.rule().find(ADDRESS_FULL_POLICY).orElse(null);
         if (policy == null || policy == AddressFullPolicy.PAGE) {
             return;
         }
@@ -195,7 +190,7 @@ final class AddressSettingsReader {
                 && !section.removesLimitsOf(other));
         // Avoid a follow-up error if a limit was given but is invalid.
         if (!canAct && all.stream().noneMatch(other -> other.hasInvalidLimit(problems))) {
-            section.reject(AddressConfigKeys.ADDRESS_FULL_POLICY, "is '" + format(policy)
+            section.reject(ADDRESS_FULL_POLICY, "is '" + format(policy)
                     + "', but no matching address has a limit: expected max-size-bytes or max-size-messages here or in"
                     + " an overlapping entry", problems);
         }
@@ -203,22 +198,17 @@ final class AddressSettingsReader {
 
     /** Validates the effective limits, including those inherited from less specific entries. */
     private static void checkMerged(PatternEntry section, AddressSettings settings, List<ConfigProblem> problems) {
-        AddressSettings.Rule rule = section.rule();
-        if (rule.maxBytes() == null && rule.pageLimitBytes() == null && rule.policy() == null) {
+        Optional<Option<?>> option = section.firstOf(PAGE_LIMIT_BYTES, MAX_SIZE_BYTES, ADDRESS_FULL_POLICY);
+        if (option.isEmpty()) {
             return;
         }
-        for (String name : sampleNames(rule.match())) {
+        for (String name : sampleNames(section.rule().match())) {
             AddressLimits limits = settings.limitsOf(name);
             if (limits.policy() == AddressFullPolicy.PAGE && limits.pageLimitBytes() != AddressLimits.NONE
                     && limits.pageLimitBytes() < limits.maxBytes()) {
-                Option<?> option = rule.pageLimitBytes() != null
-                        ? AddressConfigKeys.PAGE_LIMIT_BYTES
-                        : rule.maxBytes() != null
-                                ? AddressConfigKeys.MAX_SIZE_BYTES
-                                : AddressConfigKeys.ADDRESS_FULL_POLICY;
-                section.reject(option, "results in page-limit-bytes " + limits.pageLimitBytes() + " and max-size-bytes "
-                        + limits.maxBytes() + ": page-limit-bytes (memory and disk) must be at least"
-                        + " max-size-bytes (memory)", problems);
+                section.reject(option.get(), "results in page-limit-bytes " + limits.pageLimitBytes()
+                        + " and max-size-bytes " + limits.maxBytes() + ": page-limit-bytes (memory and disk) must be at"
+                        + " least max-size-bytes (memory)", problems);
                 return;
             }
         }
@@ -226,25 +216,21 @@ final class AddressSettingsReader {
 
     /** The address-full policy and the slow-consumer policy must be compatible. */
     private static void checkConsumers(PatternEntry section, AddressSettings settings, List<ConfigProblem> problems) {
-        AddressSettings.Rule rule = section.rule();
-        boolean limits = rule.policy() != null || section.hasLimit() || PatternEntry.isLimit(rule.pageLimitBytes());
-        if (rule.consumer() == null && !limits) {
+        AddressRule rule = section.rule();
+        boolean limits = rule.has(ADDRESS_FULL_POLICY) || section.hasLimit() || section.limits(PAGE_LIMIT_BYTES);
+        if (!rule.has(SLOW_CONSUMER) && !limits) {
             return;
         }
         for (String name : sampleNames(rule.match())) {
             SlowConsumerSettings consumer = settings.slowConsumerSettingsOf(name, List.of());
             Optional<String> conflict = SlowConsumerConfigReader.conflict(consumer, settings.limitsOf(name));
             if (conflict.isPresent()) {
-                if (rule.consumer() != null) {
+                if (rule.has(SLOW_CONSUMER)) {
                     SlowConsumerConfigReader.rejectPolicy(section.settings(), section.path(), conflict.get(), problems);
                 } else {
-                    Option<?> option = rule.policy() != null
-                            ? AddressConfigKeys.ADDRESS_FULL_POLICY
-                            : rule.maxBytes() != null
-                                    ? AddressConfigKeys.MAX_SIZE_BYTES
-                                    : rule.maxMessages() != null
-                                            ? AddressConfigKeys.MAX_SIZE_MESSAGES
-                                            : AddressConfigKeys.PAGE_LIMIT_BYTES;
+                    Option<?> option = section
+                            .firstOf(ADDRESS_FULL_POLICY, MAX_SIZE_BYTES, MAX_SIZE_MESSAGES, PAGE_LIMIT_BYTES)
+                            .orElseThrow();
                     section.reject(option, "conflicts with the slow-consumer policy of these addresses: "
                             + conflict.get(), problems);
                 }
@@ -272,11 +258,11 @@ final class AddressSettingsReader {
     }
 
     private static String describe(AddressFullPolicy policy) {
-        return AddressConfigKeys.ADDRESS_FULL_POLICY.key() + " " + format(policy);
+        return ADDRESS_FULL_POLICY.key() + " " + format(policy);
     }
 
     private static String format(AddressFullPolicy policy) {
-        return AddressConfigKeys.ADDRESS_FULL_POLICY.type().format(policy);
+        return ADDRESS_FULL_POLICY.type().format(policy);
     }
 
     /** Returns the size and message limits by virtual host. */

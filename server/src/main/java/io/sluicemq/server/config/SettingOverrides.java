@@ -3,6 +3,7 @@ package io.sluicemq.server.config;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
@@ -12,8 +13,8 @@ import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.config.VirtualHostQuotas;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressLimits;
-import io.sluicemq.broker.settings.AddressPattern;
 import io.sluicemq.broker.settings.AddressPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
 import java.util.ArrayList;
@@ -50,7 +51,7 @@ public final class SettingOverrides {
     }
 
     /** Validates {@code address-settings} entries; {@code problems} holds those found while reading them. */
-    public static List<AddressSettings.Rule> rules(List<ConfigValues> sections, List<ConfigProblem> problems) {
+    public static List<AddressRule> rules(List<ConfigValues> sections, List<ConfigProblem> problems) {
         AddressSettings settings = AddressSettingsReader.addresses(sections, List.of(), problems);
         requireNone(problems);
         return settings.rules();
@@ -69,7 +70,7 @@ public final class SettingOverrides {
         if (section.has(AddressConfigKeys.MATCH)) {
             problems.add(ConfigProblem.of(REQUEST, "match", "match cannot be overridden"));
         }
-        AddressPattern.validate(match)
+        WildcardPattern.validate(match)
                 .ifPresent(error -> problems.add(ConfigProblem.of(REQUEST, "match", "'" + match + "' " + error)));
         requireNone(problems);
         try {
@@ -112,16 +113,16 @@ public final class SettingOverrides {
     }
 
     /** @param rules the address settings to override, which are usually those of {@code base} */
-    public static ServerConfig apply(ServerConfig base, List<AddressSettings.Rule> rules, StoredSettings stored) {
-        Map<AddressPattern, AddressSettings.Rule> merged = new LinkedHashMap<>();
-        rules.forEach(rule -> merged.put(AddressPattern.of(rule.match()), rule));
+    public static ServerConfig apply(ServerConfig base, List<AddressRule> rules, StoredSettings stored) {
+        Map<String, AddressRule> merged = new LinkedHashMap<>();
+        rules.forEach(rule -> merged.put(rule.match(), rule));
         stored.addressSettings().forEach((match, values) -> {
             // Each change was validated on its own; a later one may leave an earlier key without effect.
-            AddressSettings.Rule override = AddressSettingsReader
+            AddressRule override = AddressSettingsReader
                     .addresses(List.of(section(match, values, new HashMap<>())), List.of(), new ArrayList<>())
                     .rules()
                     .getFirst();
-            merged.merge(AddressPattern.of(match), override, (configured, own) -> own.withDefaults(configured));
+            merged.merge(match, override, (configured, own) -> AddressRule.merge(List.of(own, configured)));
         });
         Set<String> hosts = new LinkedHashSet<>(base.virtualHosts());
         stored.virtualHosts().keySet().forEach(name -> hosts.add(parse(VhostConfigKeys.HOST_NAME, name)));

@@ -1,5 +1,13 @@
 package io.sluicemq.server.config;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.BLOCK_TIMEOUT;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.NO_BLOCK_TIMEOUT;
+import static io.sluicemq.broker.settings.AddressConfigKeys.PAGE_LIMIT_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.RESUME_THRESHOLD;
+import static io.sluicemq.broker.settings.AddressConfigKeys.UNCOOPERATIVE_PRODUCERS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.assertj.core.api.Assertions.within;
@@ -9,8 +17,10 @@ import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.HostPort;
+import io.sluicemq.broker.settings.AddressConfigKeys.UncooperativeProducerAction;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.transport.TlsServerContext;
 import java.io.IOException;
@@ -186,12 +196,19 @@ class ServerConfigTest {
 
         assertThat(config.addressSettings().rules())
                 .containsExactly(
-                        new AddressSettings.Rule("#", null, null, AddressFullPolicy.BLOCK, 0, null, null, null),
-                        new AddressSettings.Rule(
-                                "jms.queue.#", 10L << 20, 1000L, null, null, null, 25_000_000_000L, true),
-                        new AddressSettings.Rule(
-                                "jms.queue.news", null, AddressLimits.NONE, AddressFullPolicy.PAGE, null, 1L << 30,
-                                AddressLimits.NONE, null));
+                        AddressRule.of("#")
+                                .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK)
+                                .with(RESUME_THRESHOLD, 0),
+                        AddressRule.of("jms.queue.#")
+                                .with(MAX_SIZE_BYTES, 10L << 20)
+                                .with(MAX_SIZE_MESSAGES, 1000L)
+                                .with(BLOCK_TIMEOUT, Duration.ofSeconds(25))
+                                .with(UNCOOPERATIVE_PRODUCERS, UncooperativeProducerAction.CLOSE_CHANNEL),
+                        AddressRule.of("jms.queue.news")
+                                .with(MAX_SIZE_MESSAGES, AddressLimits.NONE)
+                                .with(ADDRESS_FULL_POLICY, AddressFullPolicy.PAGE)
+                                .with(PAGE_LIMIT_BYTES, 1L << 30)
+                                .with(BLOCK_TIMEOUT, NO_BLOCK_TIMEOUT));
         assertThat(config.addressSettings().limitsOf("jms.queue.news"))
                 .isEqualTo(new AddressLimits(
                         10 << 20, AddressLimits.NONE, AddressFullPolicy.PAGE, 0, 1 << 30, AddressLimits.NONE, true));
@@ -223,9 +240,9 @@ class ServerConfigTest {
                     dead-letter-address: none
                 """);
 
-        assertThat(config.addressSettings().deadLetterSettingsOf("invoices"))
+        assertThat(config.addressSettings().ruleOf("invoices").deadLetterSettings())
                 .isEqualTo(new DeadLetterSettings(10, "DLQ", "EXPIRED"));
-        assertThat(config.addressSettings().deadLetterSettingsOf("orders"))
+        assertThat(config.addressSettings().ruleOf("orders").deadLetterSettings())
                 .isEqualTo(new DeadLetterSettings(DeadLetterSettings.UNLIMITED, null, "EXPIRED"));
     }
 
@@ -238,10 +255,10 @@ class ServerConfigTest {
                   - {match: immediate, redelivery-delay: 0}
                 """).addressSettings();
 
-        RedeliveryBackoff common = settings.deadLetterSettingsOf("orders").redelivery();
+        RedeliveryBackoff common = settings.ruleOf("orders").deadLetterSettings().redelivery();
         assertThat(Stream.of(1, 3, Integer.MAX_VALUE).map(common::delayMillis)).containsExactly(1000L, 2250L, 10_000L);
-        assertThat(settings.deadLetterSettingsOf("capped").redelivery().delayMillis(3)).isEqualTo(2000);
-        assertThat(settings.deadLetterSettingsOf("immediate").redelivery().isEnabled()).isFalse();
+        assertThat(settings.ruleOf("capped").deadLetterSettings().redelivery().delayMillis(3)).isEqualTo(2000);
+        assertThat(settings.ruleOf("immediate").deadLetterSettings().redelivery().isEnabled()).isFalse();
     }
 
     @ParameterizedTest

@@ -1,18 +1,25 @@
 package io.sluicemq.simulation;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.BLOCK_TIMEOUT;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.PAGE_LIMIT_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.RESUME_THRESHOLD;
+
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.base.BoundedUsage;
 import io.sluicemq.broker.capacity.GateOracle;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.AddressSettings.Rule;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -47,7 +54,7 @@ final class AddressLimitModel {
         }
 
         boolean has(SlowConsumerPolicy policy, String queue) {
-            SlowConsumerSettings rule = addresses.slowConsumerSettingsByName(queue);
+            SlowConsumerSettings rule = addresses.ruleOf(queue).slowConsumer();
             return rule != null && rule.policy() == policy;
         }
 
@@ -87,7 +94,7 @@ final class AddressLimitModel {
     // ---- choosing
 
     private static Setting choose(RandomGenerator random, boolean host, boolean exchanges) {
-        List<Rule> rules = new ArrayList<>();
+        List<AddressRule> rules = new ArrayList<>();
         for (String queue : BrokerModel.QUEUES) {
             if (random.nextInt(5) < 3) {
                 rules.add(rule(random, queue, random.nextBoolean() ? consumers(random) : null));
@@ -101,9 +108,11 @@ final class AddressLimitModel {
         }
         // The model derives a queue's limits from its name, and bound queues would inherit these.
         rules.removeIf(rule -> !BrokerModel.QUEUES.contains(rule.match())
-                && (rule.policy() == AddressFullPolicy.RING || rule.policy() == AddressFullPolicy.PAGE));
+                && rule.find(ADDRESS_FULL_POLICY)
+                            .filter(policy -> policy == AddressFullPolicy.RING || policy == AddressFullPolicy.PAGE)
+                            .isPresent());
         if (random.nextInt(6) == 0) {
-            rules.add(new Rule("#", null, null, null, oneOf(random, 0, 50, 100), null, null, null));
+            rules.add(AddressRule.of("#").with(RESUME_THRESHOLD, oneOf(random, 0, 50, 100)));
         }
         AddressLimits hosts = AddressLimits.UNLIMITED;
         if (host && random.nextInt(3) > 0) {
@@ -119,15 +128,17 @@ final class AddressLimitModel {
     }
 
     /** @param consumers the slow consumer settings, or null */
-    private static Rule rule(RandomGenerator random, String address, SlowConsumerSettings consumers) {
+    private static AddressRule rule(RandomGenerator random, String address, SlowConsumerSettings consumers) {
         AddressFullPolicy policy = policy(random, consumers == null ? SlowConsumerPolicy.NOTIFY : consumers.policy());
         boolean cycles = consumers != null && consumers.cycles();
-        return new Rule(
-                address, bytes(oneOf(random, 0, 700, 2000, 8000, 40_000)), bytes(oneOf(random, 0, 1, 3, 10, 40)),
-                policy, random.nextBoolean() ? null : oneOf(random, 0, 50, 80, 100),
-                policy == AddressFullPolicy.PAGE && !cycles ? bytes(oneOf(random, 0, 4000, 30_000)) : null,
-                random.nextInt(3) > 0 ? null : oneOf(random, 1, 50, 1000) * MILLI, null, null, null, null,
-                RedeliveryBackoff.UNSET, consumers, null);
+        return AddressRule.of(address)
+                .with(MAX_SIZE_BYTES, bytes(oneOf(random, 0, 700, 2000, 8000, 40_000)))
+                .with(MAX_SIZE_MESSAGES, bytes(oneOf(random, 0, 1, 3, 10, 40)))
+                .with(ADDRESS_FULL_POLICY, policy)
+                .with(RESUME_THRESHOLD, random.nextBoolean() ? null : oneOf(random, 0, 50, 80, 100))
+                .with(PAGE_LIMIT_BYTES, policy == AddressFullPolicy.PAGE && !cycles ? bytes(oneOf(random, 0, 4000, 30_000)) : null)
+                .with(BLOCK_TIMEOUT, random.nextInt(3) > 0 ? null : Duration.ofMillis(oneOf(random, 1, 50, 1000)))
+                .withSlowConsumer(consumers);
     }
 
     /** Chooses a policy compatible with the slow consumer policy. */
@@ -173,7 +184,7 @@ final class AddressLimitModel {
     /** The queues that currently have slow consumer settings. */
     List<String> ruled() {
         return BrokerModel.QUEUES.stream()
-                .filter(queue -> latest().addresses().slowConsumerSettingsByName(queue) != null)
+                .filter(queue -> latest().addresses().ruleOf(queue).slowConsumer() != null)
                 .toList();
     }
 

@@ -4,7 +4,6 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -34,8 +33,8 @@ public final class ConsumerTimeoutMonitor {
     }
 
     /** Sets the timeout of the consumers that have none of their own. */
-    public void configure(Map<String, Object> queueArguments, long addressTimeoutMillis) {
-        queueTimeoutMillis = ArgumentValidator.consumerTimeoutMillis(queueArguments, addressTimeoutMillis);
+    public void configure(long timeoutMillis) {
+        queueTimeoutMillis = timeoutMillis;
         if (tracked != null) {
             tracked.values().forEach(each -> each.schedule(0));
         }

@@ -94,7 +94,7 @@ public final class QueueConsumer {
         this.constraint = sink.constraint();
         this.clientLoop = clientLoop;
         this.client = client;
-        this.timeoutMillis = ArgumentValidator.consumerTimeoutMillis(spec.arguments(), 0);
+        this.timeoutMillis = ArgumentValidator.consumerTimeoutMillis(spec.arguments());
         this.credit = isPresettled() || spec.prefetch() == 0 ? UNLIMITED : spec.prefetch();
         this.limit = spec.credit() == ConsumerSpec.CreditMode.LIMIT ? 0 : Long.MAX_VALUE;
         this.stoppedByLimit = limit == 0;

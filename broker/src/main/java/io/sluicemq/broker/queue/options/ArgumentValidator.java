@@ -63,7 +63,7 @@ public enum ArgumentValidator {
             }
         }
         Object timeout = arguments.get(CONSUMER_TIMEOUT);
-        if (kind == Kind.QUEUE && timeout != null && consumerTimeoutMillis(arguments, 0) == 0) {
+        if (kind == Kind.QUEUE && timeout != null && consumerTimeoutMillis(arguments) == 0) {
             String reason = "expected a positive integer, got '" + timeout + "'";
             return new BrokerError.InvalidArgument(kind, resource, virtualHost, CONSUMER_TIMEOUT, reason);
         }
@@ -77,12 +77,12 @@ public enum ArgumentValidator {
                 && !(value instanceof CharSequence text && text.toString().isBlank());
     }
 
-    /** Returns {@code x-consumer-timeout}, or the fallback if it is absent or invalid. */
-    public static long consumerTimeoutMillis(Map<String, Object> arguments, long fallback) {
+    /** Returns {@code x-consumer-timeout}, or 0 if it is absent or invalid. */
+    public static long consumerTimeoutMillis(Map<String, Object> arguments) {
         return arguments.get(CONSUMER_TIMEOUT) instanceof Number number
                 && !(number instanceof Double || number instanceof Float)
                 && number.longValue() > 0
                         ? Math.min(number.longValue(), MAX_TIMEOUT_MILLIS)
-                        : fallback;
+                        : 0;
     }
 }

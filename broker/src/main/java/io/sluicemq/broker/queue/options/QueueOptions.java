@@ -5,7 +5,6 @@ import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Map;
@@ -73,8 +72,6 @@ public record QueueOptions(
 
     /** A declared limit that is never reached; unlike {@link #NONE}, it overrides the defaults. */
     private static final long UNLIMITED_DELIVERIES = Long.MAX_VALUE;
-    /** RabbitMQ 4's default. It applies only with a dead-letter target, because a default must not drop messages. */
-    private static final long QUORUM_DELIVERY_LIMIT = 20;
 
     private static final String DEFAULT_EXCHANGE = "";
     private static final long MAX_ROUTING_COST = 16 * MessageFilter.INLINE_COST;
@@ -88,43 +85,16 @@ public record QueueOptions(
         REJECT_PUBLISH_DLX
     }
 
-    /** Returns the options that the queue has with the valid arguments that its policies add. */
-    public QueueOptions withArguments(QueueSpec spec, Map<String, Object> arguments) {
+    /** Returns the options that the queue has with the valid arguments that policies and address settings add. */
+    public QueueOptions withArguments(QueueSpec spec, Map<String, Object> arguments, RedeliveryBackoff backoff) {
         try {
-            return arguments.equals(spec.arguments())
+            return arguments.equals(spec.arguments()) && backoff.equals(redelivery)
                     ? this
                     : parse(new QueueSpec(spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), arguments),
-                            "", _ -> filter);
+                            "", _ -> filter, filter, backoff);
         } catch (InvalidQueueArgumentException e) {
             throw new IllegalStateException("a validated policy is invalid: " + e.error(), e);
         }
-    }
-
-    /** Fills unset options from address settings. A declared dead-letter exchange overrides both addresses. */
-    public QueueOptions withDefaults(DeadLetterSettings settings) {
-        boolean inheritsTarget = deadLetterExchange == null && settings.deadLetterAddress() != null;
-        return new QueueOptions(
-                durable, exclusive, autoDelete, deletedWithConnection, messageTtlMillis, expiresMillis, maxMessages,
-                maxBodyBytes, overflow,
-                inheritsTarget ? DEFAULT_EXCHANGE : deadLetterExchange,
-                inheritsTarget ? settings.deadLetterAddress() : deadLetterRoutingKey,
-                deadLetters() ? expiryAddress : settings.expiryAddress(),
-                maxPriority, singleActiveConsumer,
-                effectiveDeliveryLimit(settings), quorum, settings.redelivery(),
-                noLocal, filter, noLocalIdentity,
-                deadLettersAtLeastOnce || inheritsTarget || !deadLetters() && settings.expiryAddress() != null,
-                groupHeader, sharedGroups, lastValueKey);
-    }
-
-    private long effectiveDeliveryLimit(DeadLetterSettings settings) {
-        if (deliveryLimit != NONE) {
-            return deliveryLimit;
-        }
-        if (settings.maxDeliveryAttempts() != DeadLetterSettings.UNLIMITED) {
-            return settings.maxDeliveryAttempts() - 1L;
-        }
-        boolean hasTarget = deadLetterExchange != null || settings.deadLetterAddress() != null;
-        return quorum && hasTarget ? QUORUM_DELIVERY_LIMIT : NONE;
     }
 
     /** Returns whether the queue filters messages in addition to its bindings. */
@@ -219,6 +189,14 @@ public record QueueOptions(
      */
     public static QueueOptions parse(QueueSpec spec, String virtualHost, Function<String, MessageFilter> filters)
             throws InvalidQueueArgumentException {
+        MessageFilter bridgeFilter = BridgeQueueSpec.linkOf(spec) == null ? null : new BridgeQueueFilter();
+        return parse(spec, virtualHost, filters, bridgeFilter, RedeliveryBackoff.UNSET);
+    }
+
+    /** @param filter replaces {@code x-filter}, unless it is null */
+    private static QueueOptions parse(
+            QueueSpec spec, String virtualHost, Function<String, MessageFilter> filters, MessageFilter filter,
+            RedeliveryBackoff redelivery) throws InvalidQueueArgumentException {
         ArgumentReader declared = new ArgumentReader(spec.name(), virtualHost, spec.arguments());
         // These arguments must be valid even if an alias overrides them.
         overflow(declared);
@@ -262,9 +240,9 @@ public record QueueOptions(
                 in.flag("x-single-active-consumer"),
                 deliveryLimit(in),
                 type.equals("quorum"),
-                RedeliveryBackoff.UNSET,
+                redelivery,
                 in.flag("no-local"),
-                BridgeQueueSpec.linkOf(spec) == null ? in.filter("x-filter", filters) : new BridgeQueueFilter(),
+                filter == null ? in.filter("x-filter", filters) : filter,
                 in.identity("x-no-local"),
                 "at-least-once".equals(String.valueOf(spec.arguments().get("x-dead-letter-strategy"))),
                 qpid.groupHeader(),

@@ -1,5 +1,8 @@
 package io.sluicemq.protocol.amqp010;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
+
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.Authenticator;
@@ -15,6 +18,7 @@ import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
@@ -56,7 +60,9 @@ final class HeldStoreBroker implements Authenticator {
         Amqp010Provider provider = new Amqp010Provider();
         BrokerConfig config = new BrokerConfig(List.of("/"), 1L << 30)
                 .withAddressSettings(new AddressSettings(List.of(
-                        new AddressSettings.Rule("full", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))))
+                        AddressRule.of("full")
+                                .with(MAX_SIZE_MESSAGES, 1L)
+                                .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))))
                 .withFormats(List.of(provider.format()));
         JournalOptions options = JournalOptions.defaults()
                 .withSegmentBytes(64 << 10)
@@ -91,8 +97,8 @@ final class HeldStoreBroker implements Authenticator {
     long detectSlowConsumers() {
         long none = SlowConsumerSettings.NONE;
         long period = Duration.ofSeconds(1).toNanos();
-        engine.addressSettings(new AddressSettings(List.of(new AddressSettings.Rule("#", new SlowConsumerSettings(
-                none, 1, none, none, period, SlowConsumerPolicy.NOTIFY, false, DisconnectScope.CHANNEL)))));
+        engine.addressSettings(new AddressSettings(List.of(AddressRule.of("#")
+                .withSlowConsumer(new SlowConsumerSettings(none, 1, none, none, period, SlowConsumerPolicy.NOTIFY, false, DisconnectScope.CHANNEL)))));
         for (int i = 0; i < 4; i++) {
             settle();
             loops.advance(period);

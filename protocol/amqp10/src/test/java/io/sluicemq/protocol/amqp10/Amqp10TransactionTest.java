@@ -1,8 +1,11 @@
 package io.sluicemq.protocol.amqp10;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import java.nio.charset.StandardCharsets;
@@ -331,8 +334,9 @@ class Amqp10TransactionTest {
     /** Commits block while the address is full. */
     @Test
     void shouldLimitBlockedCommits() {
-        Amqp10BrokerFixture full = new Amqp10BrokerFixture(new AddressSettings(List.of(new AddressSettings.Rule(
-                "full", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
+        Amqp10BrokerFixture full = new Amqp10BrokerFixture(new AddressSettings(List.of(AddressRule.of("full")
+                .with(MAX_SIZE_MESSAGES, 1L)
+                .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
         Amqp10TestPeer client = Amqp10TestPeer.connected(full);
         TransactionController ofClient = new TransactionController(client);
         ofClient.attach();

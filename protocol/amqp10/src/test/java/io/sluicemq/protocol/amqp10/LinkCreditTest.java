@@ -1,8 +1,11 @@
 package io.sluicemq.protocol.amqp10;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
@@ -347,8 +350,9 @@ class LinkCreditTest {
     }
 
     private static AddressSettings blocking(String match, long messages) {
-        return new AddressSettings(List.of(new AddressSettings.Rule(
-                match, null, messages, AddressFullPolicy.BLOCK, null, null, null, null)));
+        return new AddressSettings(List.of(AddressRule.of(match)
+                .with(MAX_SIZE_MESSAGES, messages)
+                .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK)));
     }
 
     @Test
@@ -391,8 +395,9 @@ class LinkCreditTest {
 
     @Test
     void shouldRejectUnderFailPolicy() {
-        Amqp10BrokerFixture full = new Amqp10BrokerFixture(new AddressSettings(List.of(new AddressSettings.Rule(
-                "full", null, 1L, AddressFullPolicy.FAIL, null, null, null, null))));
+        Amqp10BrokerFixture full = new Amqp10BrokerFixture(new AddressSettings(List.of(AddressRule.of("full")
+                .with(MAX_SIZE_MESSAGES, 1L)
+                .with(ADDRESS_FULL_POLICY, AddressFullPolicy.FAIL))));
         Amqp10TestPeer sender = Amqp10TestPeer.connected(full);
         sender.attachSender(0, "full");
         sender.send(Amqp10TestPeer.send(0, 0, "x"));

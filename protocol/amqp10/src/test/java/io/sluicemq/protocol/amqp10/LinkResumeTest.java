@@ -1,8 +1,11 @@
 package io.sluicemq.protocol.amqp10;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import java.nio.charset.StandardCharsets;
@@ -28,8 +31,9 @@ import org.junit.jupiter.api.Test;
 class LinkResumeTest {
 
     private final Amqp10BrokerFixture lab =
-            new Amqp10BrokerFixture(new AddressSettings(List.of(new AddressSettings.Rule(
-                    "full", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
+            new Amqp10BrokerFixture(new AddressSettings(List.of(AddressRule.of("full")
+                    .with(MAX_SIZE_MESSAGES, 1L)
+                    .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
     private final Amqp10TestPeer peer = Amqp10TestPeer.connected(lab);
 
     private static Binary tag(long id) {

@@ -1,8 +1,11 @@
 package io.sluicemq.protocol.amqp10;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import java.util.List;
@@ -27,7 +30,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 class RefusalByDetachTest {
 
     private final Amqp10BrokerFixture lab = new Amqp10BrokerFixture(new AddressSettings(
-            List.of(new AddressSettings.Rule("full", null, 1L, AddressFullPolicy.FAIL, null, null, null, null))));
+            List.of(AddressRule.of("full")
+                    .with(MAX_SIZE_MESSAGES, 1L)
+                    .with(ADDRESS_FULL_POLICY, AddressFullPolicy.FAIL))));
     private final Amqp10TestPeer peer = Amqp10TestPeer.connected(lab, 1);
 
     private void send(long id, boolean settled, String to) {

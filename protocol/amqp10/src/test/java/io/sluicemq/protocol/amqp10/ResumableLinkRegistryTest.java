@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.Completion;
@@ -9,6 +11,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.MutableLimit;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
@@ -53,8 +56,9 @@ class ResumableLinkRegistryTest {
     private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
 
     private final Amqp10BrokerFixture lab =
-            new Amqp10BrokerFixture(new AddressSettings(List.of(new AddressSettings.Rule(
-                    "full", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
+            new Amqp10BrokerFixture(new AddressSettings(List.of(AddressRule.of("full")
+                    .with(MAX_SIZE_MESSAGES, 1L)
+                    .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
 
     // ---- the peer sends
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
@@ -22,7 +23,7 @@ class SlowConsumerLinkTest {
     private static final long PERIOD = TimeUnit.SECONDS.toNanos(1);
 
     private final Amqp10BrokerFixture lab = new Amqp10BrokerFixture(new AddressSettings(
-            List.of(new AddressSettings.Rule("q", rule())),
+            List.of(AddressRule.of("q").withSlowConsumer(rule())),
             new SlowConsumerTopicRules(List.of(new TopicRule("stocks.#", rule())))));
     private final Amqp10TestPeer peer = Amqp10TestPeer.connected(lab);
 

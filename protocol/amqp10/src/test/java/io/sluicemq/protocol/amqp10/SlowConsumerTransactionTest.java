@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
@@ -29,12 +30,8 @@ class SlowConsumerTransactionTest {
     private static final long PERIOD = TimeUnit.SECONDS.toNanos(1);
 
     private final Amqp10BrokerFixture lab =
-            new Amqp10BrokerFixture(new AddressSettings(List.of(new AddressSettings.Rule(
-                    "slow",
-                    new SlowConsumerSettings(
-                            SlowConsumerSettings.NONE, 3, SlowConsumerSettings.NONE, SlowConsumerSettings.NONE, PERIOD,
-                            SlowConsumerPolicy.DELETE, false,
-                            DisconnectScope.CHANNEL)))));
+            new Amqp10BrokerFixture(new AddressSettings(List.of(AddressRule.of("slow")
+                    .withSlowConsumer(new SlowConsumerSettings(SlowConsumerSettings.NONE, 3, SlowConsumerSettings.NONE, SlowConsumerSettings.NONE, PERIOD, SlowConsumerPolicy.DELETE, false, DisconnectScope.CHANNEL)))));
     private final Amqp10TestPeer peer = Amqp10TestPeer.connected(lab, 1);
     private final TransactionController controller = new TransactionController(peer);
 

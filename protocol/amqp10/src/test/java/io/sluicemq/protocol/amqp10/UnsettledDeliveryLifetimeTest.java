@@ -1,10 +1,12 @@
 package io.sluicemq.protocol.amqp10;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.CONSUMER_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.topology.RedeliveryBackoff;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -36,9 +38,7 @@ class UnsettledDeliveryLifetimeTest {
     private final TransactionController controller = new TransactionController(peer);
 
     private static AddressSettings timeout(long millis) {
-        return new AddressSettings(List.of(new AddressSettings.Rule(
-                "timed", null, null, null, null, null, null, null, null, null, null, RedeliveryBackoff.UNSET,
-                null, millis)));
+        return new AddressSettings(List.of(AddressRule.of("timed").with(CONSUMER_TIMEOUT, Duration.ofMillis(millis))));
     }
 
     private static Attach receiver(String queue, boolean resumable) {

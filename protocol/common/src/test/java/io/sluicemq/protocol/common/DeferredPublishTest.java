@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.common;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
@@ -9,6 +11,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.PublishDestination;
@@ -27,7 +30,9 @@ class DeferredPublishTest {
     private static final Duration DELAY = Duration.ofSeconds(20);
 
     private final MinimalConnection client = MinimalConnection.connect(1, new AddressSettings(
-            List.of(new AddressSettings.Rule("#", null, 1L, AddressFullPolicy.BLOCK, null, null, null, null))));
+            List.of(AddressRule.of("#")
+                    .with(MAX_SIZE_MESSAGES, 1L)
+                    .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
     private final List<Integer> confirmed = new ArrayList<>();
 
     private void send(PublishDestination to, int number, boolean transacted) {

@@ -1,8 +1,12 @@
 package io.sluicemq.simulation.link;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.BLOCK_TIMEOUT;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
 import static io.sluicemq.simulation.SimulationProfile.oneOf;
 
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.simulation.InvariantViolationError;
 import java.time.Duration;
@@ -152,14 +156,17 @@ public final class BridgeSimulation {
     }
 
     private AddressSettings randomLimits() {
-        List<AddressSettings.Rule> rules = new ArrayList<>();
+        List<AddressRule> rules = new ArrayList<>();
         for (String queue : BridgeLayout.QUEUES) {
             if (random.nextBoolean()) {
                 AddressFullPolicy policy =
                         pick(List.of(AddressFullPolicy.BLOCK, AddressFullPolicy.FAIL, AddressFullPolicy.PAGE));
                 long bytes = oneOf(random, 4000, 20_000);
-                Long timeout = random.nextBoolean() ? null : Long.valueOf(5 * TICK_NANOS);
-                rules.add(new AddressSettings.Rule(queue, bytes, null, policy, null, null, timeout, null));
+                Duration timeout = random.nextBoolean() ? null : Duration.ofNanos(5 * TICK_NANOS);
+                rules.add(AddressRule.of(queue)
+                        .with(MAX_SIZE_BYTES, bytes)
+                        .with(ADDRESS_FULL_POLICY, policy)
+                        .with(BLOCK_TIMEOUT, timeout));
             }
         }
         return new AddressSettings(rules);

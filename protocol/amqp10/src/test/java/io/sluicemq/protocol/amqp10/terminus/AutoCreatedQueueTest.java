@@ -1,10 +1,15 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.DEAD_LETTER_ADDRESS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.EXPIRY_ADDRESS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_DELIVERY_ATTEMPTS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.NO_ADDRESS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.session.ServerSession;
+import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import java.util.List;
@@ -17,14 +22,16 @@ class AutoCreatedQueueTest {
     private final BrokerFixture lab = new BrokerFixture(new AddressSettings(List.of(
             rule("#", 3, "DLQ", null),
             rule("orders.#", null, "orders.failed", "orders.expired"),
-            rule("orders.plain", DeadLetterSettings.UNLIMITED, AddressSettings.NO_ADDRESS, AddressSettings.NO_ADDRESS),
+            rule("orders.plain", DeadLetterSettings.UNLIMITED, NO_ADDRESS, NO_ADDRESS),
             rule("twice", null, "same", "same"),
             rule("stocks.*", 1, null, "stale"))));
     private final TerminusTestClient peer = lab.connect(0, "c");
 
-    private static AddressSettings.Rule rule(String match, Integer attempts, String deadLetterAddress, String expired) {
-        return new AddressSettings.Rule(match, null, null, null, null, null, null, null, attempts, deadLetterAddress,
-                expired);
+    private static AddressRule rule(String match, Integer attempts, String deadLetterAddress, String expired) {
+        return AddressRule.of(match)
+                .with(MAX_DELIVERY_ATTEMPTS, attempts)
+                .with(DEAD_LETTER_ADDRESS, deadLetterAddress)
+                .with(EXPIRY_ADDRESS, expired);
     }
 
     /** The settings in effect for a queue. */

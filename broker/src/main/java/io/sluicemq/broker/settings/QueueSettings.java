@@ -1,0 +1,135 @@
+package io.sluicemq.broker.settings;
+
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_SETTINGS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.CONSUMER_TIMEOUT;
+import static io.sluicemq.broker.settings.AddressConfigKeys.DEAD_LETTER_ADDRESS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.EXPIRY_ADDRESS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_DELIVERY_ATTEMPTS;
+
+import io.sluicemq.api.topology.DeadLetterSettings;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.option.ConfigEntry;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.broker.queue.options.ArgumentValidator;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Resolves the settings of one queue and records the source of each. Policies and address settings both act as
+ * arguments. For example, {@code max-delivery-attempts: 5} becomes {@code x-delivery-limit: 4}.
+ *
+ * <p>An argument overrides the operator policy, which overrides the policy, except that the lowest number among them
+ * wins, as in RabbitMQ. Address settings supply what is still unset.
+ */
+public final class QueueSettings {
+
+    public enum Origin {
+        ARGUMENT,
+        OPERATOR_POLICY,
+        POLICY,
+        ADDRESS_SETTINGS,
+        QUEUE_TYPE
+    }
+
+    /** @param name the name of the argument, policy or queue type, or the pattern of the address settings */
+    public record Source(Origin origin, String name) {}
+
+    private static final String DEAD_LETTER_EXCHANGE = "x-dead-letter-exchange";
+    private static final String DEAD_LETTER_KEY = "x-dead-letter-routing-key";
+    private static final String DEAD_LETTER_STRATEGY = "x-dead-letter-strategy";
+    private static final String EXPIRY_QUEUE = "x-expiry-address";
+    private static final String DELIVERY_LIMIT = "x-delivery-limit";
+    private static final String TIMEOUT = "x-consumer-timeout";
+
+    /** RabbitMQ 4's default. It applies only with a dead-letter target, because a default must not drop messages. */
+    private static final long QUORUM_DELIVERY_LIMIT = 20;
+
+    private final Map<String, @Nullable Object> arguments;
+    /** The sources of the arguments that the queue was not declared with. */
+    private final Map<String, Source> sources = new HashMap<>();
+    private final AddressRule rule;
+    private final QueueOptions options;
+
+    /** @param declared the options parsed from {@code queue} alone */
+    public QueueSettings(AddressSettings settings, String virtualHost, QueueSpec queue, QueueOptions declared) {
+        this.arguments = new HashMap<>(queue.arguments());
+        this.rule = settings.ruleOf(queue);
+        DeadLetterSettings deadLetters = rule.deadLetterSettings();
+        settings.policiesOf(virtualHost).of(queue).reversed().forEach(this::addPolicy);
+        addDeadLetterTargets(deadLetters);
+        if (declared.deliveryLimit() == QueueOptions.NONE && arguments.get(DELIVERY_LIMIT) == null) {
+            addDeliveryLimit(deadLetters, declared.quorum());
+        }
+        if (consumerTimeoutMillis() == 0) {
+            rule.find(CONSUMER_TIMEOUT).ifPresent(timeout -> inherit(TIMEOUT, timeout.toMillis(), CONSUMER_TIMEOUT));
+        }
+        this.options = declared.withArguments(queue, arguments, deadLetters.redelivery());
+    }
+
+    private void addPolicy(AddressPolicy policy) {
+        Origin origin = policy.source().operator() ? Origin.OPERATOR_POLICY : Origin.POLICY;
+        policy.arguments().forEach((name, value) -> {
+            Object before = arguments.get(name);
+            if (before == null || !VirtualHostPolicies.stricter(before, value).equals(before)) {
+                set(name, value, new Source(origin, policy.source().name()));
+            }
+        });
+    }
+
+    /** A dead-letter exchange overrides both addresses. Dead letters wait for an address that is missing or full. */
+    private void addDeadLetterTargets(DeadLetterSettings deadLetters) {
+        if (arguments.get(DEAD_LETTER_EXCHANGE) != null) {
+            return;
+        }
+        arguments.remove(DEAD_LETTER_KEY);
+        if (deadLetters.expiryAddress() instanceof String queue && arguments.get(EXPIRY_QUEUE) == null) {
+            inherit(EXPIRY_QUEUE, queue, EXPIRY_ADDRESS);
+            inherit(DEAD_LETTER_STRATEGY, "at-least-once", EXPIRY_ADDRESS);
+        }
+        if (deadLetters.deadLetterAddress() instanceof String queue) {
+            inherit(DEAD_LETTER_EXCHANGE, "", DEAD_LETTER_ADDRESS);
+            inherit(DEAD_LETTER_KEY, queue, DEAD_LETTER_ADDRESS);
+            inherit(DEAD_LETTER_STRATEGY, "at-least-once", DEAD_LETTER_ADDRESS);
+        }
+    }
+
+    private void addDeliveryLimit(DeadLetterSettings deadLetters, boolean quorum) {
+        if (deadLetters.maxDeliveryAttempts() != DeadLetterSettings.UNLIMITED) {
+            inherit(DELIVERY_LIMIT, deadLetters.maxDeliveryAttempts() - 1L, MAX_DELIVERY_ATTEMPTS);
+        } else if (quorum && arguments.get(DEAD_LETTER_EXCHANGE) != null) {
+            set(DELIVERY_LIMIT, QUORUM_DELIVERY_LIMIT, new Source(Origin.QUEUE_TYPE, "quorum"));
+        }
+    }
+
+    private void inherit(String argument, Object value, Option<?> key) {
+        set(argument, value, sourceOf(key).orElseThrow());
+    }
+
+    private void set(String argument, Object value, Source source) {
+        arguments.put(argument, value);
+        sources.put(argument, source);
+    }
+
+    public QueueOptions options() {
+        return options;
+    }
+
+    /** Returns the time allowed for acknowledging a delivery; 0 for no limit. */
+    public long consumerTimeoutMillis() {
+        return ArgumentValidator.consumerTimeoutMillis(arguments);
+    }
+
+    /** Returns where the effective value of an argument comes from; empty if nothing sets it. */
+    public Optional<Source> sourceOf(String argument) {
+        return Optional.ofNullable(arguments.get(argument))
+                .map(_ -> sources.getOrDefault(argument, new Source(Origin.ARGUMENT, argument)));
+    }
+
+    /** Returns the address settings that set a key for the queue. Use it for keys that no argument overrides. */
+    public Optional<Source> sourceOf(ConfigEntry key) {
+        return rule.sourceOf(key).map(pattern -> new Source(Origin.ADDRESS_SETTINGS, pattern));
+    }
+}
