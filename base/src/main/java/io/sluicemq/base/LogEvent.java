@@ -37,8 +37,6 @@ public enum LogEvent {
     RELOAD_SKIPPED(1104, Level.WARN,
             "SIGHUP was ignored because there is no file to reload or the broker is shutting down.",
             "Start the broker with `--config` to enable reloading."),
-    DEPRECATED_KEY(1105, Level.WARN, "A configuration key was given by a deprecated name. Its value still applies.",
-            "Rename the key; see [deprecated names](configuration.md#deprecated-names)."),
     DECLARATION_NOT_APPLIED(1120, Level.WARN,
             "A configured queue, exchange or binding conflicts with an existing one, or could not be created. Existing"
                     + " resources are unchanged.",

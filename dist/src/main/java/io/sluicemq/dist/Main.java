@@ -1,6 +1,5 @@
 package io.sluicemq.dist;
 
-import io.sluicemq.base.option.DeprecatedNames;
 import io.sluicemq.cli.HelpRenderer;
 import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.cli.admin.AddressLimitCommand;
@@ -27,8 +26,6 @@ import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.cli.admin.XaCommand;
 import io.sluicemq.server.StandaloneServer;
 import java.io.PrintWriter;
-import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import picocli.CommandLine;
@@ -86,38 +83,15 @@ public final class Main implements Runnable {
     }
 
     static int run(PrintWriter out, PrintWriter err, String... arguments) {
-        List<String> args = new ArrayList<>(List.of(arguments));
-        if (args.indexOf("addresses") == 0 && args.stream().noneMatch(arg -> arg.startsWith("--data"))) {
-            args.add(1, "--data=data"); // the deprecated command always used the admin socket
-        }
-        int command = args.indexOf("help") == 0 ? 1 : 0;
-        if (command < args.size()) {
-            List<String> words = List.of(currentName(args.remove(command), COMMANDS, err).split(" ", -1));
-            args.addAll(command, command == 0 ? words : words.subList(0, 1)); // help takes no resource kind
-        }
+        List<String> args = List.of(arguments);
         // Load only the named command: introspecting all of them takes longer than most commands run.
         boolean named = !args.isEmpty() && COMMANDS.contains(args.get(0)) && !NEED_ALL_COMMANDS.contains(args.get(0));
-        CommandLine main = commandLine(named ? List.of(args.get(0)) : COMMANDS);
-        CommandLine current = main;
-        for (int i = 0; i < args.size() && !args.get(i).equals("--"); i++) {
-            current = current.getSubcommands().getOrDefault(args.get(i), current);
-            String[] option = args.get(i).split("=", 2);
-            option[0] = currentName(option[0], current.getCommandSpec().optionsMap().keySet(), err);
-            args.set(i, String.join("=", option));
-        }
-        return main.setOut(out)
+        return commandLine(named ? List.of(args.get(0)) : COMMANDS)
+                .setOut(out)
                 .setErr(err)
                 .setParameterExceptionHandler(new UsageErrorHandler())
                 .setCaseInsensitiveEnumValuesAllowed(true)
-                .execute(args.toArray(String[]::new));
-    }
-
-    private static String currentName(String name, Collection<String> valid, PrintWriter err) {
-        String current = DeprecatedNames.resolve(name, valid);
-        if (!current.equals(name)) {
-            err.println("sluicemq: '" + name + "' is deprecated; use '" + current + "'");
-        }
-        return current;
+                .execute(arguments);
     }
 
     static CommandLine commandLine(List<String> commands) {

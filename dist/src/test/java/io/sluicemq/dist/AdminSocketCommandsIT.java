@@ -46,9 +46,8 @@ class AdminSocketCommandsIT {
     @Test
     void shouldListAddresses() {
         assertThat(run("get", "addresses", "-o", "json")).isZero();
-        assertThat(run("addresses", "-o", "json")).as("deprecated alias").isZero();
 
-        assertThat(out.toString().lines()).containsExactly("[ ]", "[ ]");
+        assertThat(out.toString().lines()).containsExactly("[ ]");
     }
 
     @Test

@@ -8,8 +8,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 class MainIT {
     private final StringWriter out = new StringWriter();
@@ -83,31 +81,6 @@ class MainIT {
         out.getBuffer().setLength(0);
         assertThat(run("receive", "--help")).isZero();
         assertThat(out.toString()).contains("then\nacknowledges the message. Stops when").doesNotContain("\n\n\n");
-    }
-
-    @ParameterizedTest
-    @CsvSource(textBlock = """
-            %s verify --help, log, journal
-            help %s, log, journal
-            %s --help, prepare, aot-cache
-            %s --help, addresses, get addresses
-            config show-effective %s 77, --loops, --io-threads
-            config show-effective %s=77, --loops, --io-threads
-            user alter ann %s 1 --help, --max-kept-links, --max-suspended-links
-            user grant ann %s shop --help, --virtual-host, --vhost
-            """)
-    void shouldAcceptDeprecatedNameWithWarning(String line, String old, String current) {
-        InProcessCli.Result expected = InProcessCli.plain(line.formatted(current).split(" "));
-
-        assertThat(run(line.formatted(old).split(" "))).isZero();
-        assertThat(out.toString()).isNotEmpty().isEqualTo(expected.out());
-        assertThat(err.toString().lines())
-                .containsExactly("sluicemq: '" + old + "' is deprecated; use '" + current + "'");
-    }
-
-    @Test
-    void shouldRejectDeprecatedAndCurrentOptionTogether() {
-        assertThat(run("config", "check", "--loops", "1", "--io-threads", "2")).isEqualTo(2);
     }
 
     @Test

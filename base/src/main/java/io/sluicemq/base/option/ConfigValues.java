@@ -1,7 +1,6 @@
 package io.sluicemq.base.option;
 
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -15,7 +14,6 @@ public final class ConfigValues {
     private final ConfigLocation location;
     private final Map<ConfigEntry, Object> values = new IdentityHashMap<>();
     private final Map<ConfigEntry, ConfigLocation> locations = new IdentityHashMap<>();
-    private final Map<String, String> spellings = new HashMap<>();
 
     public ConfigValues(ConfigSection section, ConfigLocation location) {
         this.section = section;
@@ -33,17 +31,6 @@ public final class ConfigValues {
     /** Returns an entry's location, or the section's location if the entry is not set. */
     public ConfigLocation location(ConfigEntry entry) {
         return locations.getOrDefault(entry, location);
-    }
-
-    /** Finds the entry that {@code key} sets. Accepts a deprecated key, unless the same source uses both names. */
-    public Optional<ConfigEntry> resolve(String key, ConfigLocation source, List<ConfigProblem> problems) {
-        String current = DeprecatedNames.resolveKey(key, section.keys(), source);
-        String first = spellings.putIfAbsent(source.source() + ":" + current, key);
-        if (first != null && !first.equals(key)) {
-            problems.add(ConfigProblem.of(source, current,
-                    "both '" + first + "' and '" + key + "' are set: use only '" + current + "'"));
-        }
-        return section.find(current);
     }
 
     public boolean has(ConfigEntry entry) {

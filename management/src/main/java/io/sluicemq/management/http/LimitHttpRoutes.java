@@ -9,8 +9,6 @@ import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.Quota;
-import io.sluicemq.base.option.ConfigLocation;
-import io.sluicemq.base.option.DeprecatedNames;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -104,9 +102,8 @@ final class LimitHttpRoutes {
         return change(call, max < 0 ? Quota.UNLIMITED : max);
     }
 
-    static UserLimit userLimit(String name, long max) {
+    static UserLimit userLimit(String key, long max) {
         List<String> keys = Arrays.stream(UserLimit.values()).map(UserLimit::key).toList();
-        String key = DeprecatedNames.resolveKey(name, keys, ConfigLocation.of("the request"));
         UserLimit limit = UserLimit.fromKey(key).orElseThrow(() -> ApiException.badRequest(
                 "unknown user limit '" + key + "': expected one of " + String.join(", ", keys)));
         if (limit == UserLimit.MESSAGE_BYTES && max == 0) {

@@ -6,7 +6,6 @@ import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigSectionMap;
-import io.sluicemq.base.option.DeprecatedNames;
 import io.sluicemq.base.option.Option;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,7 +32,6 @@ public final class ConfigKeyExplainer {
         String path = "";
         String[] words = key.isEmpty() ? new String[0] : key.replaceAll("\\[[^]]*]", "").split("\\.");
         for (int i = 0; i < words.length; i++) {
-            words[i] = DeprecatedNames.resolveKey(words[i], section.keys(), LOCATION);
             Optional<ConfigEntry> found = section.find(words[i]);
             if (found.isEmpty() && isName(entry) && i + 1 < words.length) {
                 path += "." + words[i];
@@ -41,7 +39,7 @@ public final class ConfigKeyExplainer {
             }
             if (found.isEmpty()) {
                 List<String> full = new ArrayList<>();
-                collectBySuffix(ServerConfigKeys.ROOT, "", DeprecatedNames.REPLACEMENTS.getOrDefault(key, key), full);
+                collectBySuffix(ServerConfigKeys.ROOT, "", key, full);
                 throw new ConfigException(List.of(full.isEmpty()
                         ? ConfigProblem.unknownKey(LOCATION, path, words[i], section.keys())
                         : ConfigProblem.of(LOCATION, key,

@@ -7,7 +7,6 @@ import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.ConfigValues;
-import io.sluicemq.base.option.DeprecatedNames;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import java.util.ArrayList;
@@ -103,7 +102,7 @@ public final class ConfigKeyPath {
 
     /** Sets an option from text, or a section or list from YAML. Returns the canonical path; null if unknown. */
     public String set(ConfigValues root, String value, List<ConfigProblem> problems) {
-        ResolvedEntry target = resolve(root, false, problems);
+        ResolvedEntry target = resolve(root, problems);
         if (target == null) {
             return null;
         }
@@ -117,7 +116,7 @@ public final class ConfigKeyPath {
 
     /** Whether the entry is or contains a secret; false for an unknown key. */
     public boolean isSecret() {
-        ResolvedEntry target = resolve(new ConfigValues(ServerConfigKeys.ROOT, location), true, new ArrayList<>());
+        ResolvedEntry target = resolve(new ConfigValues(ServerConfigKeys.ROOT, location), new ArrayList<>());
         return target != null && containsSecret(target.entry);
     }
 
@@ -138,17 +137,15 @@ public final class ConfigKeyPath {
         }
     }
 
-    /** Reports a problem and returns null if the path does not resolve. A dry run logs no deprecations. */
-    private ResolvedEntry resolve(ConfigValues root, boolean dryRun, List<ConfigProblem> problems) {
+    /** Reports a problem and returns null if the path does not resolve. */
+    private ResolvedEntry resolve(ConfigValues root, List<ConfigProblem> problems) {
         ConfigValues settings = root;
         String prefix = "";
         int at = 0;
         while (true) {
             ConfigSection section = settings.section();
             PathSegment step = steps.get(at);
-            Optional<ConfigEntry> found = dryRun
-                    ? section.find(DeprecatedNames.resolve(step.word, section.keys()))
-                    : settings.resolve(step.word, location, problems);
+            Optional<ConfigEntry> found = section.find(step.word);
             if (step.bracketed || found.isEmpty()) {
                 problems.add(ConfigProblem.unknownKey(location, prefix, step.word, section.keys()));
                 return null;

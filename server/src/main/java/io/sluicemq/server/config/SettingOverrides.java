@@ -7,7 +7,6 @@ import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
-import io.sluicemq.base.option.DeprecatedNames;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.config.VirtualHostQuotas;
@@ -43,7 +42,7 @@ public final class SettingOverrides {
 
     private SettingOverrides() {}
 
-    /** Validates the settings of one address pattern, and returns them with deprecated keys replaced. */
+    /** Validates the settings of one address pattern, and returns them with each key in its dotted form. */
     public static Map<String, String> checkAddress(String match, Map<String, String> values) {
         Map<String, String> canonical = new LinkedHashMap<>();
         rules(List.of(section(match, values, canonical)), new ArrayList<>());
@@ -87,10 +86,10 @@ public final class SettingOverrides {
         }
     }
 
-    /** Returns the virtual host limit with this current or deprecated key. */
+    /** Returns the virtual host limit with this key. */
     public static Option<Long> hostLimit(String key) {
         List<String> keys = HOST_LIMITS.stream().map(Option::key).toList();
-        int index = keys.indexOf(DeprecatedNames.resolveKey(key, keys, REQUEST));
+        int index = keys.indexOf(key);
         if (index < 0) {
             throw new IllegalArgumentException(
                     "unknown vhost limit '" + key + "': expected one of " + String.join(", ", keys));

@@ -179,6 +179,10 @@ public final class UserConfigKeys {
     public static final Option<String> STORED_TAGS =
             Option.of("tags", OptionType.STRING, "Comma-separated labels that the HTTP API reports.");
 
+    public static final Option<Long> STORED_MAX_KEPT_LINKS = Option.of(
+            "max-kept-links", USER_MAX_SUSPENDED_LINKS.type(), "The key under which `max-suspended-links` was stored.")
+            .atLeast(0L);
+
     public static final ConfigSectionList STORED_USERS = new ConfigSectionList(
             "users",
             "Stored users.",
@@ -187,7 +191,7 @@ public final class UserConfigKeys {
                     STORED_TAGS, USER_LOOPBACK_ONLY, USER_LINK,
                     USER_ROLE,
                     USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE,
-                    USER_MAX_SUSPENDED_LINKS));
+                    USER_MAX_SUSPENDED_LINKS, STORED_MAX_KEPT_LINKS));
 
     public static final Option<String> DECOY_SECRET = Option.of(
             "decoy-secret",

@@ -140,7 +140,7 @@ public final class YamlConfigReader {
                 continue;
             }
             ConfigLocation location = location(tuple.getKeyNode());
-            Optional<ConfigEntry> entry = settings.resolve(key, location, problems);
+            Optional<ConfigEntry> entry = section.find(key);
             if (entry.isEmpty()) {
                 problems.add(ConfigProblem.unknownKey(location, prefix, key, section.keys()));
                 continue;

@@ -18,7 +18,7 @@ class SharedConfigurationTest {
     @Test
     void shouldReplicateEverySharedKeyButNoPassword() throws Exception {
         List<ConfigProblem> problems = new ArrayList<>();
-        ConfigValues own = YamlConfigReader.read(Path.of(getClass().getResource("/deprecated-keys.yaml").toURI()),
+        ConfigValues own = YamlConfigReader.read(Path.of(getClass().getResource("/many-keys.yaml").toURI()),
                 ServerConfigKeys.ROOT, problems);
         ConfigKeyPath.of("users", own.location()).set(own,
                 "[{name: ann, password: espresso, permissions: [{virtual-host: /, read: ['a,b'], write: []}]}]",

@@ -81,19 +81,10 @@ class HttpAdminActionsIT {
             assertThat(ann.put("/api/user-limits/nobody/max-channels", "{\"value\":3}").status()).isEqualTo(404);
             assertThat(ann.put("/api/user-limits/ann/max-channels", "{\"value\":-1}").status()).isEqualTo(204);
             assertThat(ann.delete("/api/user-limits/ann/max-message-size").status()).isEqualTo(204);
-            assertThat(ann.delete("/api/user-limits/ann/max-kept-links").status()).isEqualTo(204);
+            assertThat(ann.delete("/api/user-limits/ann/max-suspended-links").status()).isEqualTo(204);
             assertThat(ann.get("/api/user-limits").http().body()).isEqualTo("[]");
             assertThat(ann.post(path, publication + "b\"}").status()).isEqualTo(200);
         }
-    }
-
-    @Test
-    void shouldAcceptDeprecatedKeysAndReportCurrentOnes() {
-        assertThat(http.put("/api/address-settings/old", "{\"max-messages\":\"7\"}").status()).isEqualTo(204);
-        assertThat(http.get("/api/address-settings").http().body()).contains("\"max-size-messages\":\"7\"");
-        assertThat(http.put("/api/address-settings/old", "{\"max-messages\":\"7\",\"max-size-messages\":\"8\"}")
-                .status()).isEqualTo(400);
-        assertThat(http.delete("/api/vhost-limits/%2F/max-messages").status()).isEqualTo(204);
     }
 
     @Test

@@ -53,6 +53,14 @@ class UsersFileTest {
     }
 
     @Test
+    void shouldReadTheKeyUnderWhichEarlierVersionsStoredALimit() {
+        UsersFileContents stored = UsersFile.parse("users: [{name: ann, max-kept-links: 3}]");
+
+        assertThat(stored.users().getFirst().limits().limits()).isEqualTo(Map.of(UserLimit.SUSPENDED_LINKS, 3L));
+        assertThat(UsersFile.text(stored)).contains("max-suspended-links: 3").doesNotContain("max-kept-links");
+    }
+
+    @Test
     void shouldRoundTripUsers() throws Exception {
         UsersFileContents written = file.change(users -> users
                 .with(user("ann"))

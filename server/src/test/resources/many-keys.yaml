@@ -1,9 +1,9 @@
-# The sample configuration from before the keys were renamed, with every key set and no renamed key at its default.
+# A configuration that sets most keys.
 data: data
 storage:
   sync: always
   sync-interval: 200ms
-  free-space-floor: 65MiB
+  disk-free-limit: 65MiB
   segment-size: 64MiB
   max-size: none
 listeners:
@@ -22,10 +22,10 @@ http:
   port: 15672
   max-connections: 256
   max-request-size: 8MiB
-  request-time-limit: 31s
+  request-timeout: 31s
   metrics-access: loopback
-  metrics-queues: 101
-  metrics-addresses: 102
+  metrics-max-queues: 101
+  metrics-max-addresses: 102
   tls:
     certificate: server.pem
     key: server.key
@@ -46,16 +46,16 @@ users:
     max-channels: none
     max-queues: none
     max-message-size: none
-    max-kept-links: 3
+    max-suspended-links: 3
 users-file: users.yaml
 anonymous-login: false
-loops: 5
-longest-rest: 2ms
+io-threads: 5
+max-read-delay: 2ms
 limits:
   max-connections: 65536
   max-unauthenticated-connections: 4096
-  handshake-time-limit: 11s
-  login-failures: 21
+  handshake-timeout: 11s
+  max-login-failures: 21
   channel-max: 2047
   frame-max: 128KiB
   heartbeat: 60s
@@ -63,21 +63,21 @@ limits:
   message-memory: 40%
 amqp10:
   auto-create-queues: true
-  window: 257KiB
-  window-messages: 1001
+  producer-window-size: 257KiB
+  producer-window-messages: 1001
 address-settings:
   - match: "orders.#"
     max-size-bytes: 10MiB
-    max-messages: 100000
+    max-size-messages: 100000
     address-full-policy: page
-    low-water: 70%
+    resume-threshold: 70%
     page-limit-bytes: 1GiB
-    hold-limit: 9s
+    block-timeout: 9s
     uncooperative-producers: pause
     max-delivery-attempts: 10
     dead-letter-address: DLQ
     expiry-address: EXPIRED
-    consumer:
+    slow-consumer:
       depth: 10MiB
       message-count: 10000
       message-age: 10m
@@ -86,10 +86,10 @@ address-settings:
       policy:
         name: delete
         delete-persistent: false
-        cut: consumer
+        disconnect-scope: consumer
 topics:
   - key: "stocks.us.*"
-    consumer:
+    slow-consumer:
       depth: 10MiB
       message-count: 10000
       message-age: 10m
@@ -98,11 +98,11 @@ topics:
       policy:
         name: delete
         delete-persistent: false
-        cut: consumer
+        disconnect-scope: consumer
 virtual-host-limits:
   - name: /
     max-size-bytes: 1GiB
-    max-messages: 1000000
+    max-size-messages: 1000000
     max-connections: 1000
     max-queues: 10000
     max-message-size: 1MiB
