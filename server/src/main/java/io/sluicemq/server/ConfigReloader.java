@@ -4,8 +4,8 @@ import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigValues;
-import io.sluicemq.server.config.ConfigDiff;
 import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.config.ConfigTree;
 import io.sluicemq.server.config.HttpConfigKeys;
 import io.sluicemq.server.config.ListenerConfig;
 import io.sluicemq.server.config.ListenerConfigKeys;
@@ -60,8 +60,8 @@ final class ConfigReloader {
         if (runtime.serving().isPresent()) {
             runtime.settings().checkDeclarations(next.config());
         }
-        List<String> applied = ConfigDiff.keys(current.settings(), next.settings());
-        List<String> needRestart = ConfigDiff.keys(started.settings(), next.settings());
+        List<String> applied = ConfigTree.diff(current.settings(), next.settings());
+        List<String> needRestart = ConfigTree.diff(started.settings(), next.settings());
         applied.retainAll(ReloadResult.RELOADABLE);
         needRestart.removeAll(ReloadResult.RELOADABLE);
         reloadTls(next, applied, needRestart);

@@ -29,6 +29,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.config.ConfigTree;
 import io.sluicemq.server.users.UserRegistry;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
@@ -175,7 +176,7 @@ final class LocalServerAdmin implements ServerAdmin {
 
     @Override
     public Map<String, String> settings() {
-        return SettingsFlattener.flatten(broker.reloader().settings());
+        return ConfigTree.flatten(broker.reloader().settings());
     }
 
     @Override

@@ -10,6 +10,7 @@ import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.config.ConfigTree;
 import io.sluicemq.server.config.EffectiveConfigWriter;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -73,7 +74,7 @@ class LinkConfigTest {
         assertThat(loaded.links().getFirst().peer())
                 .extracting(BridgePeerConfig::user, BridgePeerConfig::password)
                 .containsExactly("ann", "hunter2");
-        assertThat(loaded.links().toString() + SettingsFlattener.flatten(loaded.settings())
+        assertThat(loaded.links().toString() + ConfigTree.flatten(loaded.settings())
                 + EffectiveConfigWriter.of(loaded.settings(), StandaloneServer.OPTIONS)).doesNotContain("hunter2");
     }
 

@@ -26,14 +26,14 @@ public final class SharedConfiguration {
 
     /** Returns only the entries that run-time settings can override. */
     public static ObjectNode overridable(ConfigValues root) {
-        return ConfigJsonCodec.encode(
+        return ConfigTree.toJson(
                 root, List.of(AddressConfigKeys.ADDRESS_SETTINGS, VhostConfigKeys.VIRTUAL_HOST_LIMITS));
     }
 
     /** Unchanged passwords keep their hashes from {@code previous}, so equal configurations give equal JSON. */
     public static ObjectNode of(ConfigValues root, JsonNode previous) {
-        ObjectNode json = ConfigJsonCodec.encode(root, ENTRIES);
-        json.set(LIMITS.key(), ConfigJsonCodec.encode(root.section(LIMITS), List.of(LimitConfigKeys.MAX_MESSAGE_SIZE)));
+        ObjectNode json = ConfigTree.toJson(root, ENTRIES);
+        json.set(LIMITS.key(), ConfigTree.toJson(root.section(LIMITS), List.of(LimitConfigKeys.MAX_MESSAGE_SIZE)));
         for (JsonNode user : json.path(USERS)) {
             if (!user.has(PASSWORD)) {
                 continue; // configured as a hash
@@ -56,19 +56,19 @@ public final class SharedConfiguration {
     }
 
     public static List<String> changedKeys(JsonNode before, JsonNode after) {
-        return ConfigDiff.keys(decode(before), decode(after));
+        return ConfigTree.diff(decode(before), decode(after));
     }
 
     private static ConfigValues decode(JsonNode json) {
-        return ConfigJsonCodec.decode(json, new ConfigValues(ServerConfigKeys.ROOT, LOCATION));
+        return ConfigTree.fromJson(json, new ConfigValues(ServerConfigKeys.ROOT, LOCATION));
     }
 
     /** Replaces the shared part of a node's configuration; throws {@link IllegalArgumentException} if it is invalid. */
     public static ServerConfig apply(JsonNode json, ConfigValues localValues, ServerConfig local) {
         ConfigValues values = decode(json);
-        ObjectNode localLimits = ConfigJsonCodec.encode(localValues.section(LIMITS), LIMITS.entries());
+        ObjectNode localLimits = ConfigTree.toJson(localValues.section(LIMITS), LIMITS.entries());
         localLimits.remove(LimitConfigKeys.MAX_MESSAGE_SIZE.key());
-        ConfigJsonCodec.decode(localLimits, values.getOrCreate(LIMITS, LOCATION));
+        ConfigTree.fromJson(localLimits, values.getOrCreate(LIMITS, LOCATION));
         try {
             ServerConfig shared = ServerConfig.of(values, List.of());
             return local.withShared(shared.virtualHosts(),

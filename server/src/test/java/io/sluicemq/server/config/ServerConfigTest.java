@@ -290,10 +290,10 @@ class ServerConfigTest {
                 storage: {sync: os}
                 """);
 
-        assertThat(ConfigDiff.keys(one, one)).isEmpty();
-        assertThat(ConfigDiff.keys(one, two))
+        assertThat(ConfigTree.diff(one, one)).isEmpty();
+        assertThat(ConfigTree.diff(one, two))
                 .containsExactly("storage.sync", "listeners", "users", "limits.heartbeat", "address-settings");
-        assertThat(ConfigDiff.keys(two, one)).isEqualTo(ConfigDiff.keys(one, two));
+        assertThat(ConfigTree.diff(two, one)).isEqualTo(ConfigTree.diff(one, two));
     }
 
     private static ConfigValues settings(String yaml) {
