@@ -48,7 +48,7 @@ public final class EffectiveConfigWriter {
 
     private <T> void option(String indent, Option<T> option, ConfigValues settings) {
         settings.find(option).ifPresent(value -> {
-            String written = option.isSecret() ? "\"(secret)\"" : YamlValueFormatter.of(option, value);
+            String written = option.isSecret() ? "\"(secret)\"" : YamlFormatter.format(option, value);
             boolean given = settings.has(option);
             // Comment out defaults that may be invalid when explicit, such as delete-persistent with notify.
             String mark = !given && hasRequiredKey(settings.section()) ? "#" : "";
@@ -99,7 +99,7 @@ public final class EffectiveConfigWriter {
         }
         line(indent + named.key() + ":", location);
         items.forEach((name, item) -> {
-            line(indent + "  " + YamlValueFormatter.quoted(name) + ":", null);
+            line(indent + "  " + YamlFormatter.format(name) + ":", null);
             entries(indent + "    ", item);
         });
     }

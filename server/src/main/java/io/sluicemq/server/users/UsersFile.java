@@ -1,16 +1,17 @@
 package io.sluicemq.server.users;
 
-import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
+import io.sluicemq.security.ResourceNamePattern;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.PermissionsReader;
 import io.sluicemq.server.config.UserConfigKeys;
 import io.sluicemq.server.config.YamlConfigReader;
+import io.sluicemq.server.config.YamlFormatter;
 import io.sluicemq.store.disk.DurableFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -24,25 +25,11 @@ import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.Base64;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.Function;
-import org.snakeyaml.engine.v2.api.DumpSettings;
-import org.snakeyaml.engine.v2.api.lowlevel.Present;
-import org.snakeyaml.engine.v2.api.lowlevel.Serialize;
-import org.snakeyaml.engine.v2.common.FlowStyle;
-import org.snakeyaml.engine.v2.common.ScalarStyle;
-import org.snakeyaml.engine.v2.nodes.MappingNode;
-import org.snakeyaml.engine.v2.nodes.Node;
-import org.snakeyaml.engine.v2.nodes.NodeTuple;
-import org.snakeyaml.engine.v2.nodes.ScalarNode;
-import org.snakeyaml.engine.v2.nodes.SequenceNode;
-import org.snakeyaml.engine.v2.nodes.Tag;
-import org.snakeyaml.engine.v2.schema.FailsafeSchema;
 
 /**
  * The YAML file that stores users, readable only by its owner (mode 600).
@@ -235,69 +222,57 @@ public final class UsersFile {
     }
 
     static String text(UsersFileContents stored) {
-        DumpSettings settings = DumpSettings.builder().setSchema(new FailsafeSchema())
-                .setIndicatorIndent(2).setIndentWithIndicator(true).setSplitLines(false).build();
-        Node root = mapping(List.of(
-                entry(UserConfigKeys.DECOY_SECRET, quoted(Base64.getEncoder().encodeToString(stored.decoySecret()))),
-                entry(UserConfigKeys.STORED_USERS, list(stored.users(), UsersFile::user, FlowStyle.BLOCK))));
-        return "# SluiceMQ users. Rewritten by 'sluicemq user' and by the broker; comments are not preserved.\n"
-                + new Present(settings).emitToString(new Serialize(settings).serializeOne(root).iterator());
+        List<String> lines = new ArrayList<>();
+        lines.add("# SluiceMQ users. Rewritten by 'sluicemq user' and by the broker; comments are not preserved.");
+        lines.add(quoted(UserConfigKeys.DECOY_SECRET, Base64.getEncoder().encodeToString(stored.decoySecret())));
+        lines.addAll(YamlFormatter.sections(
+                UserConfigKeys.STORED_USERS, stored.users().stream().map(UsersFile::user).toList()));
+        return String.join("\n", lines) + "\n";
     }
 
-    private static Node user(StoredUser user) {
-        List<NodeTuple> entries = new ArrayList<>(List.of(entry(UserConfigKeys.USER_NAME, quoted(user.name()))));
-        user.role().ifPresent(role -> entries.add(entry(UserConfigKeys.USER_ROLE, plain(role.label()))));
+    private static List<String> user(StoredUser user) {
+        List<String> lines = new ArrayList<>(List.of(quoted(UserConfigKeys.USER_NAME, user.name())));
+        user.role().ifPresent(role -> lines.add(plain(UserConfigKeys.USER_ROLE, role)));
         if (user.loopbackOnly()) {
-            entries.add(entry(UserConfigKeys.USER_LOOPBACK_ONLY, plain("true")));
+            lines.add(plain(UserConfigKeys.USER_LOOPBACK_ONLY, true));
         }
         if (user.link()) {
-            entries.add(entry(UserConfigKeys.USER_LINK, plain("true")));
+            lines.add(plain(UserConfigKeys.USER_LINK, true));
         }
         if (!user.tags().isEmpty()) {
-            entries.add(entry(UserConfigKeys.STORED_TAGS, quoted(String.join(",", user.tags()))));
+            lines.add(quoted(UserConfigKeys.STORED_TAGS, String.join(",", user.tags())));
         }
         if (user.password() != null && user.password().importedHash() != null) {
-            entries.add(entry(UserConfigKeys.STORED_IMPORTED, quoted(user.password().importedHash())));
+            lines.add(quoted(UserConfigKeys.STORED_IMPORTED, user.password().importedHash()));
         } else if (user.password() != null) {
-            entries.add(entry(UserConfigKeys.STORED_SHA_256, quoted(user.password().sha256())));
-            entries.add(entry(UserConfigKeys.STORED_SHA_512, quoted(user.password().sha512())));
+            lines.add(quoted(UserConfigKeys.STORED_SHA_256, user.password().sha256()));
+            lines.add(quoted(UserConfigKeys.STORED_SHA_512, user.password().sha512()));
         }
-        user.limits().limits().forEach((limit, max) -> {
-            Option<Long> option = UserConfigKeys.USER_LIMITS.get(limit);
-            entries.add(entry(option, plain(option.type().format(max))));
-        });
+        user.limits().limits().forEach((limit, max) -> lines.add(plain(UserConfigKeys.USER_LIMITS.get(limit), max)));
         if (!user.permissions().isEmpty()) {
-            entries.add(entry(UserConfigKeys.USER_PERMISSIONS,
-                    list(new TreeMap<>(user.permissions()).entrySet(), UsersFile::grant, FlowStyle.BLOCK)));
+            lines.addAll(YamlFormatter.sections(UserConfigKeys.USER_PERMISSIONS,
+                    new TreeMap<>(user.permissions()).entrySet().stream().map(UsersFile::grant).toList()));
         }
-        return mapping(entries);
+        return lines;
     }
 
-    private static Node grant(Map.Entry<String, PermissionGrant> grant) {
-        return mapping(List.of(
-                entry(UserConfigKeys.PERMISSION_HOST, quoted(grant.getKey())),
-                entry(UserConfigKeys.CONFIGURE, list(grant.getValue().configure(), UsersFile::quoted, FlowStyle.FLOW)),
-                entry(UserConfigKeys.WRITE, list(grant.getValue().write(), UsersFile::quoted, FlowStyle.FLOW)),
-                entry(UserConfigKeys.READ, list(grant.getValue().read(), UsersFile::quoted, FlowStyle.FLOW))));
+    private static List<String> grant(Map.Entry<String, PermissionGrant> grant) {
+        return List.of(
+                quoted(UserConfigKeys.PERMISSION_HOST, grant.getKey()),
+                patterns(UserConfigKeys.CONFIGURE, grant.getValue().configure()),
+                patterns(UserConfigKeys.WRITE, grant.getValue().write()),
+                patterns(UserConfigKeys.READ, grant.getValue().read()));
     }
 
-    private static NodeTuple entry(ConfigEntry key, Node value) {
-        return new NodeTuple(plain(key.key()), value);
+    private static <T> String plain(Option<T> option, T value) {
+        return option.key() + ": " + YamlFormatter.format(option, value);
     }
 
-    private static Node mapping(List<NodeTuple> entries) {
-        return new MappingNode(Tag.MAP, entries, FlowStyle.BLOCK);
+    private static String quoted(Option<String> option, String value) {
+        return option.key() + ": " + YamlFormatter.quote(value);
     }
 
-    private static <T> Node list(Collection<T> items, Function<T, Node> toNode, FlowStyle style) {
-        return new SequenceNode(Tag.SEQ, items.stream().map(toNode).toList(), style);
-    }
-
-    private static Node plain(String text) {
-        return new ScalarNode(Tag.STR, text, ScalarStyle.PLAIN);
-    }
-
-    private static Node quoted(Object value) {
-        return new ScalarNode(Tag.STR, value.toString(), ScalarStyle.DOUBLE_QUOTED);
+    private static String patterns(Option<?> option, List<ResourceNamePattern> patterns) {
+        return option.key() + ": " + patterns.stream().map(each -> YamlFormatter.quote(each.toString())).toList();
     }
 }

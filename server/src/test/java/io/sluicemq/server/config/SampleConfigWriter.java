@@ -42,7 +42,7 @@ final class SampleConfigWriter {
         doc(indent, entry.doc());
         switch (entry) {
             case Option<?> option when ALTERNATIVES.contains(option) -> line(indent, "# " + option.key() + ": …");
-            case Option<?> option -> line(indent, "#" + option.key() + ": " + YamlValueFormatter.sample(option));
+            case Option<?> option -> line(indent, "#" + option.key() + ": " + sample(option));
             case ConfigSection inner -> {
                 line(indent, (inItem || isOptIn(inner) ? "#" : "") + inner.key() + ":");
                 inner.entries().forEach(each -> entry(indent + "  ", each, inItem || isOptIn(inner)));
@@ -61,7 +61,7 @@ final class SampleConfigWriter {
                 for (ConfigEntry each : list.item().entries()) {
                     if (first) {
                         doc(indent + "  ", each.doc());
-                        line(indent + "  ", "#- " + each.key() + ": " + YamlValueFormatter.sample((Option<?>) each));
+                        line(indent + "  ", "#- " + each.key() + ": " + sample((Option<?>) each));
                     } else {
                         entry(indent + "    ", each, true);
                     }
@@ -90,5 +90,9 @@ final class SampleConfigWriter {
 
     private void line(String indent, String line) {
         text.append(indent).append(line).append('\n');
+    }
+
+    private static String sample(Option<?> option) {
+        return option.sample() == null ? "" : YamlFormatter.formatText(option, option.sample());
     }
 }

@@ -1,15 +1,13 @@
 package io.sluicemq.importer;
 
 import io.sluicemq.importer.ImportNote.Kind;
+import io.sluicemq.server.config.YamlFormatter;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 
 /**
  * A section, list or value of the YAML output, with the source setting that it came from.
@@ -21,11 +19,6 @@ final class OutputNode {
 
     /** One line of YAML. */
     record Line(String text, OutputNode node) {}
-
-    private static final Pattern PLAIN = Pattern.compile(
-            "(?!(?i:true|false|null|yes|no|on|off|y|n)$)[A-Za-z/][\\w./-]*|\\d+(ms|[smhd%]|[KMGT]iB)");
-    /** The output is ASCII, because standard output may not be encoded in UTF-8. */
-    private static final Pattern ESCAPED = Pattern.compile("[\"\\\\]|[^ -~]");
 
     private final List<OutputNode> children = new ArrayList<>();
     /** Children by key, and list elements by identity. */
@@ -186,20 +179,8 @@ final class OutputNode {
         }
     }
 
+    /** The output is ASCII, because standard output may not be encoded in UTF-8. */
     private static String format(Object value) {
-        return switch (value) {
-            case Collection<?> list -> list.stream().map(OutputNode::format)
-                    .collect(Collectors.joining(", ", "[", "]"));
-            case Map<?, ?> map -> map.entrySet().stream()
-                    .map(entry -> format(entry.getKey()) + ": " + format(entry.getValue()))
-                    .collect(Collectors.joining(", ", "{", "}"));
-            case String text when !PLAIN.matcher(text).matches() -> '"' + ESCAPED.matcher(text).replaceAll(
-                    found -> "\"\\".contains(found.group())
-                            ? "\\\\$0"
-                            : (found.group().length() == 1 ? "\\\\u%04x" : "\\\\U%08x")
-                                    .formatted(found.group().codePointAt(0)))
-                    + '"';
-            default -> value.toString();
-        };
+        return YamlFormatter.toAscii(YamlFormatter.format(value));
     }
 }
