@@ -1,6 +1,5 @@
 package io.sluicemq.broker.settings;
 
-import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_SETTINGS;
 import static io.sluicemq.broker.settings.AddressConfigKeys.CONSUMER_TIMEOUT;
 import static io.sluicemq.broker.settings.AddressConfigKeys.DEAD_LETTER_ADDRESS;
 import static io.sluicemq.broker.settings.AddressConfigKeys.EXPIRY_ADDRESS;
