@@ -1,8 +1,8 @@
 package io.sluicemq.server;
 
 import io.sluicemq.management.AdminSocket;
-import io.sluicemq.management.http.ApiJson;
 import io.sluicemq.management.http.LeaderForwarder;
+import io.sluicemq.management.http.route.ApiJson;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

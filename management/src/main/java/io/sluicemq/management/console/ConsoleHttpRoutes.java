@@ -1,8 +1,8 @@
 package io.sluicemq.management.console;
 
-import io.sluicemq.management.http.ApiRequest;
-import io.sluicemq.management.http.ApiResponse;
-import io.sluicemq.management.http.HttpRoute;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.HttpRoute;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;

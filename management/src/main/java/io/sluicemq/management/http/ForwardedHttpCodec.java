@@ -1,6 +1,7 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.management.http.route.ApiResponse;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;

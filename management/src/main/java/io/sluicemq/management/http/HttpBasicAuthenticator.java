@@ -5,6 +5,7 @@ import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.management.http.route.ApiException;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.SecureRandom;

@@ -1,5 +1,6 @@
 package io.sluicemq.management.http;
 
+import io.sluicemq.management.http.route.ApiResponse;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;

@@ -2,6 +2,8 @@ package io.sluicemq.management.http;
 
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiResponse;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -301,10 +303,6 @@ public final class HttpServer implements AutoCloseable {
         }
     }
 
-    static ApiException busy(String reason) {
-        return new ApiException(503, "busy", reason).withHeader("Retry-After", "1");
-    }
-
     /** One request's body, with the permit and memory it holds. Confined to the request thread. */
     private final class RequestBody implements HttpApi.Body {
 
@@ -340,7 +338,7 @@ public final class HttpServer implements AutoCloseable {
                 throw shuttingDown();
             }
             if (!hasPermit) {
-                throw busy("too many concurrent HTTP requests");
+                throw ApiException.busy("too many concurrent HTTP requests");
             }
         }
 
@@ -381,7 +379,7 @@ public final class HttpServer implements AutoCloseable {
             int wanted = kibibytes(Math.min(length, options.maxRequestBytes()));
             try {
                 if (!bodyBudgetKib.tryAcquire(wanted, PERMIT_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-                    throw busy("memory limit for HTTP request bodies reached");
+                    throw ApiException.busy("memory limit for HTTP request bodies reached");
                 }
                 reservedKib = wanted;
                 byte[] bytes = in.readNBytes(options.maxRequestBytes() + 1);

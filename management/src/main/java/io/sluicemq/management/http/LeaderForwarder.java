@@ -2,6 +2,8 @@ package io.sluicemq.management.http;
 
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.management.AdminSocket;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiResponse;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;

@@ -1,5 +1,5 @@
 /**
- * The HTTP management API: server, route table and handlers. It accesses the broker only through
+ * The HTTP management API: server, login and route table. The routes in its subpackages use only
  * {@link io.sluicemq.api.admin.BrokerAdmin} and {@link io.sluicemq.api.admin.ServerAdmin}.
  */
 package io.sluicemq.management.http;

@@ -4,10 +4,10 @@ import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.management.http.ApiException;
-import io.sluicemq.management.http.ApiRequest;
-import io.sluicemq.management.http.ApiResponse;
-import io.sluicemq.management.http.HttpRoute;
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.HttpRoute;
 import java.util.List;
 
 /** The {@code /metrics} endpoint. The handler is thread-safe and may block. */

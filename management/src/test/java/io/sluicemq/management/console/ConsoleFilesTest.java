@@ -2,7 +2,7 @@ package io.sluicemq.management.console;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.management.http.HttpRoute;
+import io.sluicemq.management.http.route.HttpRoute;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.management.http.route.ApiException;
 import java.util.HashMap;
 import java.util.Map;
 import org.junit.jupiter.api.Test;

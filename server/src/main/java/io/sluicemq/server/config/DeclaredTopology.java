@@ -4,7 +4,7 @@ import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
-import io.sluicemq.management.http.ApiException;
+import io.sluicemq.management.http.route.ApiException;
 import java.util.List;
 import java.util.Map;
 

@@ -12,7 +12,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.interop.xa.XaQueues;
 import io.sluicemq.management.AdminSocketClient;
-import io.sluicemq.management.http.ApiJson;
+import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.server.SluiceMQ;
 import java.nio.charset.StandardCharsets;

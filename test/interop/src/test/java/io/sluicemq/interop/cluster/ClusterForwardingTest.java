@@ -13,7 +13,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.DefaultSaslConfig;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.management.AdminSocketClient;
-import io.sluicemq.management.http.ApiJson;
+import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.server.ReloadResult;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.TestCertificates;

@@ -10,7 +10,7 @@ import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
-import io.sluicemq.management.http.AddressReport;
+import io.sluicemq.management.http.flow.AddressReport;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

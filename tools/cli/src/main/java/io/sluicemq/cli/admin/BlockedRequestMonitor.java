@@ -5,7 +5,7 @@ import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.HttpClientConfig;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.TerminalEscaper;
-import io.sluicemq.management.http.AddressReport;
+import io.sluicemq.management.http.flow.AddressReport;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.Map;

@@ -5,7 +5,7 @@ import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.TextTable;
-import io.sluicemq.management.http.AddressReport;
+import io.sluicemq.management.http.flow.AddressReport;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

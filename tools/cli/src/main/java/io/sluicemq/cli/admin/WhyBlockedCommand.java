@@ -5,7 +5,7 @@ import io.sluicemq.base.option.OptionType;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.TerminalEscaper;
-import io.sluicemq.management.http.AddressReport;
+import io.sluicemq.management.http.flow.AddressReport;
 import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -12,7 +12,7 @@ import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.cli.text.UnitFormat;
 import io.sluicemq.management.AdminSocket;
-import io.sluicemq.management.http.AddressReport;
+import io.sluicemq.management.http.flow.AddressReport;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;

@@ -9,7 +9,7 @@ import io.sluicemq.api.admin.AddressView.ConsumerUsage;
 import io.sluicemq.api.admin.AddressView.QueueUsage;
 import io.sluicemq.api.admin.AddressView.SlowConsumerRule;
 import io.sluicemq.api.admin.LimitsView;
-import io.sluicemq.management.http.AddressReport;
+import io.sluicemq.management.http.flow.AddressReport;
 import java.time.ZoneId;
 import java.util.List;
 import org.junit.jupiter.api.Test;

@@ -1,0 +1,211 @@
+package io.sluicemq.management.http.administration;
+
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ExchangeView;
+import io.sluicemq.api.admin.QueueDescriptor;
+import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.management.http.resource.ExchangeHttpRoutes;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.HttpRoute;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.Semaphore;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Exports and imports definitions in RabbitMQ's format. Equal brokers give equal exports. */
+public final class DefinitionsHttpRoutes {
+
+    static final String OPERATOR_POLICY = "operator_policy";
+    static final String VHOST_LIMITS = "vhost-limits";
+
+    private static final String ALL = "/api/definitions";
+    private static final String BODY = "an export of SluiceMQ or RabbitMQ";
+
+    private final BrokerAdmin broker;
+    private final ServerAdmin server;
+    private final UserHttpRoutes users;
+    /** Definitions are held in memory as a whole. */
+    private final Semaphore oneAtATime = new Semaphore(1, true);
+
+    public DefinitionsHttpRoutes(BrokerAdmin broker, ServerAdmin server, UserHttpRoutes users) {
+        this.broker = broker;
+        this.server = server;
+        this.users = users;
+    }
+
+    public List<HttpRoute> routes() {
+        return List.of(
+                HttpRoute.get(ALL, AdminRole.ADMINISTRATOR, "Exports all definitions", exclusive(this::exportAll)),
+                HttpRoute.get(ALL + "/{vhost}", AdminRole.ADMINISTRATOR, "Exports the definitions of a virtual host",
+                        exclusive(this::exportHost)),
+                HttpRoute.post(ALL, AdminRole.ADMINISTRATOR, "Imports definitions", BODY,
+                        exclusive(call -> new DefinitionsImport(broker, server, call, null).run())),
+                HttpRoute.post(ALL + "/{vhost}", AdminRole.ADMINISTRATOR, "Imports definitions into a virtual host",
+                        BODY,
+                        exclusive(call -> new DefinitionsImport(broker, server, call, call.administeredVirtualHost())
+                                .run())),
+                HttpRoute.get("/api/parameters", AdminRole.MONITOR, "Operator policies and vhost limits",
+                        call -> ApiResponse.of(parameters(call.administeredVirtualHosts()))));
+    }
+
+    private HttpRoute.Handler exclusive(HttpRoute.Handler handler) {
+        return call -> {
+            call.acquire(oneAtATime, "another import or export of definitions is in progress");
+            try {
+                return handler.handle(call);
+            } finally {
+                oneAtATime.release();
+            }
+        };
+    }
+
+    /** Omits the users of the configuration file, which an import could not change, and the default guest. */
+    private ApiResponse exportAll(ApiRequest call) {
+        List<String> hosts = broker.virtualHosts().stream().sorted().toList();
+        ObjectNode json = header("cluster");
+        ArrayNode accounts = json.putArray("users");
+        ArrayNode permissions = json.putArray("permissions");
+        Map<String, String> hashes = server.users().passwordHashes();
+        String omitted = server.users().hasStoredDefaultGuest() ? DefinitionsImport.GUEST : null;
+        server.users().list().stream().filter(user -> user.changeable() && !user.name().equals(omitted))
+                .forEach(user -> {
+                    String[] hash = hashes.getOrDefault(user.name(), "sha256:").split(":", 2);
+                    accounts.add(UserHttpRoutes.json(user)
+                            .put("password_hash", hash[1])
+                            .put("hashing_algorithm",
+                                    hash[0].equals("scram") ? hash[0] : "rabbit_password_hashing_" + hash[0])
+                            .remove(List.of("has_password", "changeable")));
+                    permissions.addAll(sorted(users.permissionsOf(user).stream()));
+                });
+        json.putArray("vhosts").addAll(hosts.stream()
+                .map(host -> ApiJson.object().put("name", host)
+                        .setAll(BrokerHttpRoutes.json(server.virtualHostMetadata(host))))
+                .toList());
+        json.putArray("topic_permissions");
+        json.putArray("global_parameters");
+        ArrayNode overrides = json.putArray("address_settings");
+        server.runtimeLimits()
+                .forEach(
+                        (match, values) -> overrides.addObject().put("match", match).set("value", ApiJson.map(values)));
+        return ApiResponse.of(json.setAll(contents(hosts)));
+    }
+
+    private ApiResponse exportHost(ApiRequest call) {
+        String host = call.administeredVirtualHost();
+        ObjectNode contents = contents(List.of(host));
+        contents.forEach(list -> list.forEach(item -> ((ObjectNode) item).remove("vhost")));
+        ObjectNode json = header("single_virtual_host").setAll(contents);
+        json.set("metadata", BrokerHttpRoutes.json(server.virtualHostMetadata(host)).path("metadata"));
+        return ApiResponse.of(json);
+    }
+
+    private ObjectNode header(String format) {
+        ObjectNode json = NodeHttpRoutes.versions(server).retain("product_name", "product_version", "rabbitmq_version");
+        json.set("rabbit_version", json.path("rabbitmq_version"));
+        return json.put("rabbitmq_definition_format", format);
+    }
+
+    private ArrayNode parameters(List<String> hosts) {
+        ArrayNode all = ApiJson.array();
+        Map<String, Map<String, Long>> limits = server.virtualHostLimits();
+        for (String host : hosts) {
+            PolicyHttpRoutes.policies(server, host, true)
+                    .forEach(policy -> all.add(parameter(host, OPERATOR_POLICY, policy.name(),
+                            PolicyHttpRoutes.json(policy).remove(List.of("vhost", "name")))));
+            if (!limits.getOrDefault(host, Map.of()).isEmpty()) {
+                all.add(parameter(host, VHOST_LIMITS, "limits", ApiJson.map(limits.get(host))));
+            }
+        }
+        return all;
+    }
+
+    private static ObjectNode parameter(String host, String component, String name, ObjectNode value) {
+        return in(host).put("component", component).put("name", name).set("value", value);
+    }
+
+    /** Omits the resources that belong to a connection, a non-durable subscription or the broker itself. */
+    private ObjectNode contents(List<String> hosts) {
+        ObjectNode json = ApiJson.object().set("parameters", parameters(hosts));
+        ArrayNode policies = json.putArray("policies");
+        ArrayNode queues = json.putArray("queues");
+        ArrayNode exchanges = json.putArray("exchanges");
+        ArrayNode bindings = json.putArray("bindings");
+        for (String host : hosts) {
+            PolicyHttpRoutes.policies(server, host, false).map(PolicyHttpRoutes::json).forEach(policies::add);
+            Map<String, QueueSpec> queuesByName = broker.queues(host).stream()
+                    .filter(queue -> queue.owner().isEmpty())
+                    .map(QueueDescriptor::spec)
+                    .filter(queue -> queue.durable() || !queue.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC))
+                    .filter(queue -> !queue.name().startsWith("amq.")
+                            || queue.durable() && queue.name().startsWith(QueueSpec.GENERATED_NAME_PREFIX))
+                    .collect(Collectors.toMap(QueueSpec::name, queue -> queue));
+            Map<String, ExchangeSpec> exchangesByName = broker.exchanges(host).stream()
+                    .map(ExchangeView::spec)
+                    .filter(each -> each.durable()
+                            || !each.name().startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX))
+                    .collect(Collectors.toMap(ExchangeSpec::name, exchange -> exchange));
+            queues.addAll(sorted(queuesByName.values().stream().map(queue -> json(host, queue))));
+            exchanges.addAll(sorted(exchangesByName.values().stream()
+                    .filter(exchange -> !ExchangeHttpRoutes.isPredeclared(exchange.name()))
+                    .map(exchange -> json(host, exchange))));
+            bindings.addAll(sorted(broker.bindings(host).stream()
+                    .filter(binding -> exchangesByName.containsKey(binding.source())
+                            && (binding.toExchange() ? exchangesByName : queuesByName)
+                                    .containsKey(binding.destination()))
+                    .map(binding -> json(host, binding))));
+        }
+        return json;
+    }
+
+    private ObjectNode json(String host, QueueSpec queue) {
+        // Without an explicit type, an import would give the queue the virtual host's default.
+        boolean isDefault = queue.type().equals(server.virtualHostMetadata(host).defaultQueueType());
+        return in(host).put("name", queue.name())
+                .put("durable", queue.durable())
+                .put("auto_delete", queue.autoDelete())
+                .set("arguments", sorted((isDefault ? queue : queue.with(QueueSpec.TYPE, queue.type())).arguments()));
+    }
+
+    private static ObjectNode json(String host, ExchangeSpec exchange) {
+        return in(host).put("name", exchange.name())
+                .put("type", exchange.type())
+                .put("durable", exchange.durable())
+                .put("auto_delete", exchange.autoDelete())
+                .put("internal", exchange.internal())
+                .set("arguments", sorted(exchange.arguments()));
+    }
+
+    private static ObjectNode json(String host, BindingSpec binding) {
+        return in(host).put("source", binding.source())
+                .put("destination", binding.destination())
+                .put("destination_type", binding.toExchange() ? "exchange" : "queue")
+                .put("routing_key", binding.routingKey())
+                .set("arguments", sorted(binding.arguments()));
+    }
+
+    private static ObjectNode in(String host) {
+        return ApiJson.object().put("vhost", host);
+    }
+
+    private static ObjectNode sorted(Map<String, Object> arguments) {
+        return ApiJson.map(new TreeMap<>(arguments));
+    }
+
+    private static Collection<ObjectNode> sorted(Stream<ObjectNode> items) {
+        Map<String, ObjectNode> byText = new TreeMap<>();
+        items.forEach(item -> byText.put(item.toString(), item));
+        return byText.values();
+    }
+}

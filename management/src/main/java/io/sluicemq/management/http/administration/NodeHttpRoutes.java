@@ -1,0 +1,123 @@
+package io.sluicemq.management.http.administration;
+
+import com.sun.management.UnixOperatingSystemMXBean;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.NotReadyReason;
+import io.sluicemq.api.admin.ResourceAlarmView;
+import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.admin.ServerMetricsSnapshot;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.HttpRoute;
+import java.lang.management.ManagementFactory;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** The routes from which RabbitMQ's tools learn about the node, its version and its features. */
+public final class NodeHttpRoutes {
+
+    static final String PRODUCT_NAME = "SluiceMQ";
+
+    /** Tools compare this version to select requests and formats, so it names the API and not the product. */
+    private static final String RABBITMQ_API_VERSION = "4.0.0";
+
+    /** RabbitMQ's feature flags for features that the broker has. */
+    private static final List<String> FEATURE_FLAGS =
+            List.of("implicit_default_bindings", "quorum_queue", "user_limits", "virtual_host_metadata");
+
+    private final BrokerAdmin broker;
+    private final ServerAdmin server;
+
+    public NodeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
+        this.broker = broker;
+        this.server = server;
+    }
+
+    public List<HttpRoute> routes() {
+        return List.of(
+                get("/api/nodes", "All nodes (only this broker)", call -> ApiJson.array().add(node(call))),
+                get("/api/nodes/{name}", "This broker", this::namedNode),
+                get("/api/cluster-name", "The broker's name", _ -> ApiJson.object().put("name", server.nodeName())),
+                get("/api/version", "The version of RabbitMQ's API", _ -> ApiJson.value(RABBITMQ_API_VERSION)),
+                get("/api/feature-flags", "RabbitMQ's feature flags that apply", _ -> featureFlags()),
+                none("/api/deprecated-features"),
+                none("/api/deprecated-features/used"),
+                none("/api/extensions"),
+                none("/api/global-parameters"),
+                none("/api/topic-permissions"));
+    }
+
+    private static HttpRoute get(String path, String summary, Function<ApiRequest, JsonNode> body) {
+        return HttpRoute.get(path, AdminRole.MONITOR, summary, call -> ApiResponse.of(body.apply(call)));
+    }
+
+    private static HttpRoute none(String path) {
+        return get(path, "Always empty; for RabbitMQ's tools", _ -> ApiJson.array());
+    }
+
+    static ObjectNode versions(ServerAdmin server) {
+        return ApiJson.object()
+                .put("product_name", PRODUCT_NAME)
+                .put("product_version", server.version())
+                .put("rabbitmq_version", RABBITMQ_API_VERSION)
+                .put("erlang_version", "")
+                .put("erlang_full_version", "");
+    }
+
+    private static JsonNode featureFlags() {
+        ArrayNode all = ApiJson.array();
+        FEATURE_FLAGS.forEach(name -> all.addObject()
+                .put("name", name)
+                .put("desc", "")
+                .put("doc_url", "")
+                .put("state", "enabled")
+                .put("stability", "required")
+                .put("provided_by", "sluicemq"));
+        return all;
+    }
+
+    private JsonNode namedNode(ApiRequest call) {
+        if (!call.path("name").equals(server.nodeName())) {
+            throw ApiException.notFound("no node '" + call.path("name") + "': this node is " + server.nodeName());
+        }
+        return node(call);
+    }
+
+    /** The two Erlang statistics are 0, because rabbitmqadmin 2 requires them. */
+    private ObjectNode node(ApiRequest call) {
+        Runtime runtime = Runtime.getRuntime();
+        Optional<ServerMetricsSnapshot.JournalMetrics> journal = call.await(server.metrics()).journal();
+        Optional<ResourceAlarmView> alarm = call.await(broker.resourceAlarm());
+        ObjectNode json = versions(server)
+                .put("name", server.nodeName())
+                .put("type", "disc")
+                .put("running", true)
+                .put("being_drained", server.notReadyReasons().contains(NotReadyReason.STOPPING))
+                .put("uptime", System.currentTimeMillis() - server.startedMillis())
+                .put("os_pid", Long.toString(ProcessHandle.current().pid()))
+                .put("processors", runtime.availableProcessors())
+                .put("rates_mode", "basic")
+                .put("run_queue", 0)
+                .put("proc_total", 0)
+                .put("mem_used", runtime.totalMemory() - runtime.freeMemory())
+                .put("mem_limit", runtime.maxMemory())
+                .put("mem_alarm", alarm.filter(ResourceAlarmView::memory).isPresent())
+                .put("disk_free_alarm", alarm.filter(ResourceAlarmView::disk).isPresent())
+                .put("disk_free_limit",
+                        journal.map(ServerMetricsSnapshot.JournalMetrics::diskFreeLimitBytes).orElse(0L))
+                .put("fd_total", 0);
+        journal.ifPresent(each -> json.put("disk_free", each.freeBytes()));
+        if (ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix) {
+            json.put("fd_total", unix.getMaxFileDescriptorCount()).put("fd_used", unix.getOpenFileDescriptorCount());
+        }
+        List.of("partitions", "enabled_plugins", "applications").forEach(json::putArray);
+        return json;
+    }
+}

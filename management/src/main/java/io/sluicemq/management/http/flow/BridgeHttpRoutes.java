@@ -1,0 +1,136 @@
+package io.sluicemq.management.http.flow;
+
+import io.sluicemq.api.admin.AddressView;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.QueueDescriptor;
+import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.ColumnSelection;
+import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ListPaginator;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** HTTP routes for bridges and federations, and their part of {@code why} and the flow map. */
+public final class BridgeHttpRoutes {
+
+    private static final int MAX_EXPLAINED = 50;
+
+    private final BrokerAdmin broker;
+    private final ServerAdmin server;
+    private final ListPaginator<BridgeRow> listing = new ListPaginator<>(BridgeRow::name, BridgeRow.BY_NAME)
+            .key("name", BridgeRow::name)
+            .key("vhost", BridgeRow::virtualHost)
+            .key("queue", BridgeRow::queue)
+            .key("state", row -> row.link().state().label())
+            .key("since_ms", row -> -row.link().sinceMillis())
+            .key("messages", row -> row.link().messages())
+            .key("in_doubt", row -> row.link().inDoubt());
+
+    public BridgeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
+        this.broker = broker;
+        this.server = server;
+    }
+
+    public List<HttpRoute> routes() {
+        return List.of(
+                HttpRoute.get("/api/links", AdminRole.MONITOR,
+                        "The state of all bridges and federations, by queue and direction", this::all).paged(),
+                HttpRoute.get("/api/links/{vhost}", AdminRole.MONITOR, "The links of a virtual host",
+                        call -> page(call, ofHost(call))).paged(),
+                HttpRoute.get("/api/links/{vhost}/{name}", AdminRole.MONITOR, "The links of one bridge or federation",
+                        call -> page(call, named(ofHost(call), call.path("name")).stream())),
+                HttpRoute.post("/api/links/{vhost}/{name}/release", AdminRole.ADMINISTRATOR,
+                        "Makes in-doubt messages ready again, which can duplicate them", "empty",
+                        call -> release(call, ofHost(call), call.path("name"))));
+    }
+
+    public ApiResponse all(ApiRequest call) {
+        return page(call, BridgeRow.visible(call, server));
+    }
+
+    private ApiResponse page(ApiRequest call, Stream<BridgeRow> rows) {
+        return listing.page(call, rows.toList()).toResponse(BridgeRow::toJson, ColumnSelection.of(call));
+    }
+
+    private Stream<BridgeRow> ofHost(ApiRequest call) {
+        String host = call.virtualHost();
+        if (!broker.virtualHosts().contains(host)) {
+            throw ApiException.notFound("no vhost '" + host + "'");
+        }
+        return BridgeRow.visible(call, server).filter(row -> row.virtualHost().equals(host));
+    }
+
+    private static List<BridgeRow> named(Stream<BridgeRow> rows, String name) {
+        List<BridgeRow> found = rows.filter(row -> row.name().equals(name)).toList();
+        if (found.isEmpty()) {
+            throw ApiException.notFound("no bridge or federation '" + name + "'");
+        }
+        return found;
+    }
+
+    /** Serves the admin socket, which names no virtual host. */
+    public ApiResponse releaseByName(ApiRequest call) {
+        return release(call, BridgeRow.visible(call, server), call.query("name"));
+    }
+
+    private ApiResponse release(ApiRequest call, Stream<BridgeRow> rows, String name) {
+        long total = 0;
+        for (String host : named(rows, name).stream().map(BridgeRow::virtualHost).distinct().toList()) {
+            long released = call.await(server.links().release(host, name));
+            String text = "released " + released + " in-doubt messages of link '" + name + "'";
+            AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), text);
+            broker.recordEvent(BrokerEvent.Kind.ADMIN_ACTION, host, name, call.actor() + " " + text);
+            total += released;
+        }
+        return ApiResponse.of(ApiJson.object().put("released", total));
+    }
+
+    /** Adds the links of the reported addresses and of the subject; without a subject, also all blocked links. */
+    void explain(ApiRequest call, List<AddressView> addresses, ObjectNode why) {
+        String subject = call.query("subject");
+        Set<List<String>> queues = new HashSet<>();
+        addresses.forEach(
+                address -> address.queues().forEach(queue -> queues.add(List.of(address.virtualHost(), queue.name()))));
+        append(call, why, row -> queues.contains(List.of(row.virtualHost(), row.queue()))
+                || (subject == null ? row.isBlocked() : subject.equals(row.name()) || subject.equals(row.queue())));
+    }
+
+    /** Adds {@code links}, blocked ones first and each with its queue's backlog, and {@code links_omitted}. */
+    void append(ApiRequest call, ObjectNode response, Predicate<BridgeRow> relevant) {
+        List<BridgeRow> found = BridgeRow.visible(call, server)
+                .filter(relevant)
+                .sorted(Comparator.comparing(BridgeRow::isBlocked).reversed().thenComparing(BridgeRow.BY_NAME))
+                .toList();
+        List<BridgeRow> shown = found.subList(0, Math.min(found.size(), MAX_EXPLAINED));
+        ArrayNode links = response.put("links_omitted", found.size() - shown.size()).putArray("links");
+        if (shown.isEmpty()) {
+            return;
+        }
+        List<QueueDescriptor> queues = shown.stream()
+                .flatMap(row -> broker.queue(row.virtualHost(), row.queue()).stream())
+                .distinct()
+                .toList();
+        Map<List<String>, Long> ready = new HashMap<>();
+        call.await(broker.describeQueues(queues))
+                .forEach(queue -> ready.put(List.of(queue.descriptor().virtualHost(), queue.name()),
+                        queue.readyMessages()));
+        shown.forEach(row -> links
+                .add(row.toJson().put("messages_ready", ready.get(List.of(row.virtualHost(), row.queue())))));
+    }
+}

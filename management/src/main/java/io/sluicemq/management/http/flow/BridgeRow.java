@@ -1,0 +1,81 @@
+package io.sluicemq.management.http.flow;
+
+import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.bridge.BridgePolicy;
+import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Stream;
+import tools.jackson.databind.node.ObjectNode;
+
+/** One queue or topic of a link in one direction, or an entry that has none, as the HTTP API lists it. */
+record BridgeRow(BridgeStatus entry, BridgeStatus.Destination link) {
+
+    static final Comparator<BridgeRow> BY_NAME = Comparator.comparing(BridgeRow::virtualHost)
+            .thenComparing(BridgeRow::name)
+            .thenComparing(row -> row.entry.peer())
+            .thenComparing(BridgeRow::queue)
+            .thenComparing(row -> row.link.outgoing());
+
+    /** Returns the rows of the virtual hosts that the caller may access. */
+    static Stream<BridgeRow> visible(ApiRequest call, ServerAdmin server) {
+        return call.await(server.links().status()).stream()
+                .filter(entry -> call.login().user().canAccess(entry.virtualHost()))
+                .flatMap(BridgeRow::of);
+    }
+
+    private static Stream<BridgeRow> of(BridgeStatus entry) {
+        if (!entry.links().isEmpty()) {
+            return entry.links().stream().map(link -> new BridgeRow(entry, link));
+        }
+        boolean connected = entry.state() == BridgeState.FLOWING;
+        boolean outgoing = entry.configuredHere() != (entry.mode() == BridgePolicy.Mode.FEDERATION);
+        return Stream.of(new BridgeRow(entry, new BridgeStatus.Destination(
+                "",
+                outgoing,
+                connected ? BridgeState.NO_DEMAND : entry.state(),
+                entry.sinceMillis(),
+                List.of(connected ? "connected; no queue or topic is linked" : entry.reason()),
+                outgoing ? entry.sent() : entry.received(), 0, 0, 0)));
+    }
+
+    String name() {
+        return entry.name();
+    }
+
+    String virtualHost() {
+        return entry.virtualHost();
+    }
+
+    /** Empty for an entry without queues and topics. */
+    String queue() {
+        return link.queue();
+    }
+
+    boolean isBlocked() {
+        return link.state().isBlocked();
+    }
+
+    ObjectNode toJson() {
+        ObjectNode json = ApiJson.object()
+                .put("name", name())
+                .put("kind", entry.mode().kind())
+                .put("vhost", virtualHost())
+                .put("peer", entry.peer())
+                .put("configured_here", entry.configuredHere())
+                .put("queue", queue().isEmpty() ? null : queue())
+                .put("direction", link.outgoing() ? "out" : "in")
+                .put("state", link.state().label())
+                .put("blocked", isBlocked())
+                .put("since_ms", Math.max(0, System.currentTimeMillis() - link.sinceMillis()))
+                .put("messages", link.messages())
+                .put("credit", link.credit())
+                .put("unsettled", link.unsettled())
+                .put("in_doubt", link.inDoubt());
+        link.reasons().stream().filter(reason -> !reason.isEmpty()).forEach(json.putArray("reasons")::add);
+        return json;
+    }
+}

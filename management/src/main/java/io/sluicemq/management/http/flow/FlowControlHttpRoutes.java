@@ -1,0 +1,265 @@
+package io.sluicemq.management.http.flow;
+
+import io.sluicemq.api.admin.AddressView;
+import io.sluicemq.api.admin.BackpressureView;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.api.admin.ResourceAlarmView;
+import io.sluicemq.api.admin.ResourceHolderView;
+import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.admin.ServerAdmin.ReloadView;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.ColumnSelection;
+import io.sluicemq.management.http.route.CommonJsonFields;
+import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ListPaginator;
+import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** HTTP routes for addresses, blocked producers, events and settings. */
+public final class FlowControlHttpRoutes {
+
+    private final BrokerAdmin broker;
+    private final BrokerSnapshotCache snapshots;
+    private final ServerAdmin server;
+    private final BridgeHttpRoutes links;
+
+    private final ListPaginator<AddressView> listing = new ListPaginator<>(
+            AddressView::address,
+            Comparator.comparing(AddressView::virtualHost)
+                    .thenComparing(AddressView::address)
+                    .thenComparing(AddressView::kind))
+            .key("vhost", AddressView::virtualHost)
+            .key("address", AddressView::address)
+            .key("kind", AddressView::kind)
+            .key("used_bytes", AddressView::usedBytes)
+            .key("used_messages", AddressView::usedMessages)
+            .key("peak_bytes", AddressView::peakBytes)
+            .key("credit_bytes", AddressView::creditBytes)
+            .key("dropped_messages", AddressView::droppedMessages)
+            .key("refused_messages", AddressView::rejectedMessages)
+            .key("waiting_producers", address -> address.blockedProducers().size());
+
+    public FlowControlHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, ServerAdmin server) {
+        this.broker = broker;
+        this.snapshots = snapshots;
+        this.server = server;
+        this.links = new BridgeHttpRoutes(broker, server);
+    }
+
+    public List<HttpRoute> routes() {
+        return List.of(
+                HttpRoute.get("/api/addresses", AdminRole.MONITOR,
+                        "The usage, limits, blocked producers and consumers of all addresses", this::addresses).paged(),
+                HttpRoute
+                        .get("/api/addresses/{vhost}", AdminRole.MONITOR, "The addresses of a virtual host",
+                                this::ofHost)
+                        .paged(),
+                HttpRoute.get("/api/addresses/{vhost}/{name}", AdminRole.MONITOR,
+                        "The queue and exchange addresses with this name", this::named),
+                HttpRoute.get("/api/why", AdminRole.MONITOR,
+                        "Addresses that are full or have blocked producers, and any resource alarm",
+                        call -> why(call, true))
+                        .with("subject", "string", "an address name, or part of a blocked connection's name"),
+                HttpRoute.get("/api/events", AdminRole.MONITOR, "Recent events, newest first", this::events)
+                        .with("kind", "string", "restrict to this event kind")
+                        .with("count", "integer", "maximum number of events, 1 to 10000 (default 200)"),
+                HttpRoute.get("/api/settings", AdminRole.ADMINISTRATOR, "The effective configuration, without secrets",
+                        this::settings),
+                HttpRoute.get("/api/address-settings", AdminRole.MONITOR,
+                        "Address limits overridden at run time", this::runtimeOverrides),
+                HttpRoute.put("/api/address-settings/{match}", AdminRole.ADMINISTRATOR,
+                        "Overrides the limits of matching addresses",
+                        "names and values as in the configuration's `address-settings`", this::limit),
+                HttpRoute.delete("/api/address-settings/{match}", AdminRole.ADMINISTRATOR,
+                        "Removes the overrides of an address pattern", this::clearLimits),
+                HttpRoute.post("/api/reload", AdminRole.ADMINISTRATOR, "Reloads the configuration", "empty",
+                        this::reload));
+    }
+
+    // ---- addresses
+
+    public ApiResponse addresses(ApiRequest call) {
+        List<AddressView> all = snapshots.addresses(call).stream()
+                .filter(each -> call.login().user().canAccess(each.virtualHost()))
+                .toList();
+        return listing.page(call, all).toResponse(AddressReport::toJson, ColumnSelection.of(call));
+    }
+
+    private ApiResponse ofHost(ApiRequest call) {
+        String host = requireHost(call);
+        List<AddressView> all =
+                snapshots.addresses(call).stream().filter(each -> each.virtualHost().equals(host)).toList();
+        return listing.page(call, all).toResponse(AddressReport::toJson, ColumnSelection.of(call));
+    }
+
+    private String requireHost(ApiRequest call) {
+        String host = call.virtualHost();
+        if (!broker.virtualHosts().contains(host)) {
+            throw ApiException.notFound("no vhost '" + host + "'");
+        }
+        return host;
+    }
+
+    private ApiResponse named(ApiRequest call) {
+        String host = requireHost(call);
+        List<AddressView> found = call.await(broker.addresses(host, call.path("name"), false));
+        if (found.isEmpty()) {
+            throw ApiException.notFound("no address '" + call.path("name") + "' in vhost '" + host + "'");
+        }
+        ArrayNode all = ApiJson.array();
+        found.forEach(each -> all.add(AddressReport.toJson(each)));
+        return ApiResponse.of(all);
+    }
+
+    /** @param brief whether to use the short, cached list that consoles poll */
+    public ApiResponse why(ApiRequest call, boolean brief) {
+        try {
+            ObjectNode report = addressReport(call, brief);
+            server.cluster()
+                    .flatMap(cluster -> cluster.status().blockedReason())
+                    .ifPresent(reason -> report.put("cluster", reason));
+            return ApiResponse.of(report);
+        } catch (ClusterUnavailableException e) {
+            ObjectNode report = new AddressReport(List.of(), 0, null, List.of()).toJson();
+            report.putArray("links");
+            return ApiResponse.of(report.put("cluster", e.getMessage()));
+        }
+    }
+
+    private ObjectNode addressReport(ApiRequest call, boolean brief) {
+        CompletableFuture<Optional<ResourceAlarmView>> alarmFuture = broker.resourceAlarm();
+        String subject = call.query("subject");
+        int omitted = 0;
+        List<AddressView> found;
+        if (subject == null) {
+            BackpressureView pressure =
+                    brief ? snapshots.pressure(call) : call.await(broker.backpressure(ListPaginator.MAX_UNPAGED));
+            found = pressure.addresses();
+            omitted = call.visible(broker.virtualHosts()).stream()
+                    .mapToInt(each -> pressure.omitted().getOrDefault(each, 0))
+                    .sum();
+        } else {
+            found = findBySubject(call, subject);
+        }
+        List<AddressView> visible = found.stream()
+                .filter(each -> call.login().user().canAccess(each.virtualHost()))
+                .sorted(Comparator.comparing((AddressView each) -> each.blockedProducers().isEmpty())
+                        .thenComparing(AddressView::virtualHost)
+                        .thenComparing(AddressView::address))
+                .limit(ListPaginator.MAX_UNPAGED)
+                .toList();
+        ResourceAlarmView alarm = call.await(alarmFuture).orElse(null);
+        ObjectNode report =
+                new AddressReport(visible, omitted, alarm, alarm == null ? List.of() : visibleHolders(call)).toJson();
+        links.explain(call, visible, report);
+        return report;
+    }
+
+    private List<ResourceHolderView> visibleHolders(ApiRequest call) {
+        return call.await(broker.resourceHolders()).stream()
+                .filter(each -> call.login().user().canAccess(each.virtualHost()))
+                .toList();
+    }
+
+    /** Returns addresses named {@code subject} and addresses that block a connection whose name contains it. */
+    private List<AddressView> findBySubject(ApiRequest call, String subject) {
+        CompletableFuture<List<AddressView>> named = broker.addresses(null, subject, false);
+        CompletableFuture<List<AddressView>> blocked = broker.addresses(null, null, true);
+        List<AddressView> found = new ArrayList<>(call.await(named));
+        call.await(blocked).stream()
+                .filter(each -> !each.address().equals(subject))
+                .filter(each -> each.blockedProducers().stream()
+                        .anyMatch(producer -> producer.connection().contains(subject)))
+                .forEach(found::add);
+        return found;
+    }
+
+    // ---- events
+
+    private ApiResponse events(ApiRequest call) {
+        String kind = call.query("kind");
+        int count = call.number("count", 1, 10_000, 200);
+        if (kind != null && java.util.Arrays.stream(BrokerEvent.Kind.values()).noneMatch(
+                each -> CommonJsonFields.lowerCase(each).equals(kind))) {
+            throw ApiException.badRequest("unknown event kind '" + kind + "'");
+        }
+        ArrayNode all = ApiJson.array();
+        boolean wholeBroker = call.seesWholeBroker();
+        call.await(broker.events()).stream()
+                .filter(each -> kind == null || CommonJsonFields.lowerCase(each.kind()).equals(kind))
+                .filter(each -> each.virtualHost().isEmpty()
+                        ? wholeBroker || each.kind() == BrokerEvent.Kind.RESOURCE_ALARM
+                        : call.login().user().canAccess(each.virtualHost()))
+                .limit(count)
+                .forEach(each -> all.addObject()
+                        .put("at", each.atMillis())
+                        .put("kind", CommonJsonFields.lowerCase(each.kind()))
+                        .put("vhost", each.virtualHost())
+                        .put("subject", each.subject())
+                        .put("text", each.text()));
+        return ApiResponse.of(all);
+    }
+
+    // ---- settings
+
+    private ApiResponse settings(ApiRequest call) {
+        return ApiResponse.of(ApiJson.tree(server.settings()));
+    }
+
+    private ApiResponse runtimeOverrides(ApiRequest call) {
+        if (!call.seesWholeBroker()) {
+            throw ApiException.forbidden("address settings require access to all virtual hosts");
+        }
+        ArrayNode all = ApiJson.array();
+        server.runtimeLimits().forEach(
+                (match, limits) -> all.addObject().put("match", match).set("value", ApiJson.tree(limits)));
+        return ApiResponse.of(all);
+    }
+
+    private ApiResponse limit(ApiRequest call) {
+        Map<String, String> limits = new LinkedHashMap<>();
+        call.json().forEachEntry((name, value) -> limits.put(name, text(name, value)));
+        if (limits.isEmpty()) {
+            throw ApiException.badRequest("the request body contains no limit");
+        }
+        ApiException.run(() -> server.setAddressLimits(call.actor(), call.path("match"), limits));
+        broker.recordEvent(
+                BrokerEvent.Kind.RELOADED, "", call.path("match"),
+                call.actor() + " set address limits: " + limits);
+        return ApiResponse.of(204);
+    }
+
+    private ApiResponse clearLimits(ApiRequest call) {
+        if (!ApiException.call(() -> server.clearAddressLimits(call.actor(), call.path("match")))) {
+            throw ApiException.notFound("no run-time settings for '" + call.path("match") + "'");
+        }
+        return ApiResponse.of(204);
+    }
+
+    private static String text(String name, JsonNode value) {
+        if (value.isString() || value.isNumber() || value.isBoolean()) {
+            return value.asString();
+        }
+        throw ApiException.badRequest(name + " is " + value + ": expected a string or a number");
+    }
+
+    public ApiResponse reload(ApiRequest call) {
+        ReloadView reload = ApiException.call(() -> server.reload(call.actor()));
+        return ApiResponse.of(ApiJson.tree(reload));
+    }
+}

@@ -1,0 +1,403 @@
+package io.sluicemq.management.http.flow;
+
+import io.sluicemq.api.admin.AddressView;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ConnectionView;
+import io.sluicemq.api.admin.ConsumerView;
+import io.sluicemq.api.admin.ExchangeView;
+import io.sluicemq.api.admin.MessageRates;
+import io.sluicemq.api.admin.QueueDescriptor;
+import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.management.http.resource.ConnectionHttpRoutes;
+import io.sluicemq.management.http.resource.ExchangeHttpRoutes;
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.CommonJsonFields;
+import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
+import io.sluicemq.management.http.snapshot.BrokerSnapshotCache.QueueSummary;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/**
+ * Serves the flow map: a graph of producers, exchanges, queues and consumers. It shows queues with blocked producers
+ * first, then the fullest and busiest, and aggregates the rest. The selection may be cached ({@link BrokerSnapshotCache}); the
+ * statistics of the selected queues are always current.
+ */
+public final class FlowMapHttpRoutes {
+
+    private static final int MAX_QUEUES = BrokerSnapshotCache.MAX_TOP_QUEUES;
+    private static final int DEFAULT_QUEUES = 12;
+    private static final int MAX_EXCHANGES = 12;
+    private static final int MAX_PRODUCERS = 300;
+    private static final int MAX_CONSUMERS = 300;
+    private static final int MAX_KEYS = 3;
+
+    private final BrokerAdmin broker;
+    private final BrokerSnapshotCache snapshots;
+    private final BridgeHttpRoutes links;
+
+    /** Identifies a queue or an exchange; unique only within one kind. */
+    private record NodeId(String virtualHost, String name) {}
+
+    public FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, BridgeHttpRoutes links) {
+        this.broker = broker;
+        this.snapshots = snapshots;
+        this.links = links;
+    }
+
+    public List<HttpRoute> routes() {
+        return List.of(HttpRoute.get("/api/flow", AdminRole.MONITOR,
+                "The flow map: producers, exchanges, queues, consumers and blocked publishes", this::flow)
+                .with("vhost", "string", "restrict to this virtual host; required with `name`")
+                .with("kind", "string", "the kind of `name`: `queue` (default) or `exchange`")
+                .with("name", "string", "restrict to this queue or exchange; the default exchange is `amq.default`")
+                .with("most", "integer", "maximum number of queues, 1 to 50 (default 12)"));
+    }
+
+    private ApiResponse flow(ApiRequest call) {
+        List<String> hosts = hosts(call);
+        String name = call.query("name");
+        boolean ofExchange = isOfExchange(call);
+        if (name != null && call.query("vhost") == null) {
+            throw ApiException.badRequest("query parameter name requires vhost");
+        }
+        int max = call.number("most", 1, MAX_QUEUES, DEFAULT_QUEUES);
+        // The default exchange routes to every queue.
+        Selection selection = name == null || ofExchange && ExchangeHttpRoutes.resolveName(name).isEmpty()
+                ? busiest(call, hosts, max)
+                : select(call, ofExchange
+                        ? boundQueues(hosts.getFirst(), ExchangeHttpRoutes.resolveName(name))
+                        : List.of(queue(hosts.getFirst(), name)), max);
+        List<QueueView> shown =
+                call.await(broker.describeQueues(selection.queues().stream().map(QueueView::descriptor).toList()));
+
+        Set<NodeId> queues = new LinkedHashSet<>();
+        shown.forEach(each -> queues.add(new NodeId(each.descriptor().virtualHost(), each.name())));
+        Map<NodeId, ExchangeView> exchanges = new LinkedHashMap<>();
+        if (name != null && ofExchange && !ExchangeHttpRoutes.resolveName(name).isEmpty()) {
+            add(exchanges, new NodeId(hosts.getFirst(), name));
+        }
+        ArrayNode routes = routes(queues, exchanges);
+        Map<NodeId, AddressView> limited = limited(call, exchanges.keySet());
+        List<AddressView> blocked = blocked(call, hosts, shown);
+
+        ObjectNode json = ApiJson.object();
+        ArrayNode queueRows = json.putArray("queues");
+        shown.forEach(each -> queueRows.add(json(each)));
+        ArrayNode exchangeRows = json.putArray("exchanges");
+        exchanges.forEach((node, view) -> exchangeRows.add(json(view, limited.get(node))));
+        json.set("routes", routes);
+        List<ConnectionView> connections = snapshots.connections(call).stream()
+                .filter(each -> hosts.contains(each.virtualHost()))
+                .toList();
+        ObjectNode omitted = ApiJson.object();
+        json.set("producers", producers(connections, queues, exchanges.keySet(), blocked, omitted));
+        ArrayNode consumers = json.putArray("consumers");
+        List<ConsumerView> consumerViews =
+                call.await(broker.consumers(shown.stream().map(QueueView::descriptor).toList()));
+        omitted.put("consumers", Math.max(0, consumerViews.size() - MAX_CONSUMERS));
+        consumerViews.stream()
+                .sorted(Comparator.comparingLong(each -> -each.unsettledMessages()))
+                .limit(MAX_CONSUMERS)
+                .forEach(each -> consumers.add(ConnectionHttpRoutes.json(each)));
+        ArrayNode addresses = json.putArray("waiting");
+        blocked.stream()
+                .filter(each -> name == null || isShown(each, queues, exchanges.keySet()))
+                .limit(MAX_QUEUES)
+                .forEach(each -> addresses.add(AddressReport.toJson(each)));
+        call.await(broker.resourceAlarm()).ifPresentOrElse(
+                found -> json.putObject("resource_alarm")
+                        .put("reason", found.reason())
+                        .put("blocked", found.blocked())
+                        .put("since_ms", found.sinceMillis()),
+                () -> json.putNull("resource_alarm"));
+        links.append(call, json, row -> {
+            NodeId node = new NodeId(row.virtualHost(), row.queue());
+            return queues.contains(node) || exchanges.containsKey(node)
+                    || (name == null && (row.isBlocked() || broker.queue(row.virtualHost(), row.queue()).isEmpty())
+                            && hosts.contains(row.virtualHost()));
+        });
+        json.put("connections", connections.size());
+        json.set("omitted", omitted.put("queues", selection.omitted().queues()));
+        json.set("rest", rest(selection.omitted()));
+        return ApiResponse.of(json);
+    }
+
+    /** The selected queues, as of selection time, and the totals of the others. */
+    private record Selection(List<QueueView> queues, QueueSummary omitted) {
+
+        static Selection of(List<QueueView> queues, QueueSummary all) {
+            MessageRates rates = all.rates();
+            int waiting = all.waiting();
+            long messages = all.messages();
+            for (QueueView each : queues) {
+                rates = rates.minus(each.rates());
+                messages -= each.messages();
+                waiting -= each.blockedProducers() > 0 ? 1 : 0;
+            }
+            return new Selection(queues, new QueueSummary(
+                    List.of(), all.queues() - queues.size(), messages, waiting, rates));
+        }
+    }
+
+    private Selection busiest(ApiRequest call, List<String> hosts, int max) {
+        Map<String, QueueSummary> found = snapshots.busiest(call);
+        List<QueueView> first = new ArrayList<>();
+        QueueSummary sum = QueueSummary.NONE;
+        for (String host : hosts) {
+            QueueSummary each = found.getOrDefault(host, QueueSummary.NONE);
+            first.addAll(each.top());
+            sum = sum.plus(each);
+        }
+        first.sort(BrokerSnapshotCache.BY_RELEVANCE);
+        List<QueueView> used = first.stream().filter(FlowMapHttpRoutes::isUsed).toList();
+        return Selection.of((used.isEmpty() ? first : used).stream().limit(max).toList(), sum);
+    }
+
+    private Selection select(ApiRequest call, List<QueueDescriptor> candidates, int max) {
+        QueueSummary of = snapshots.summarize(call, candidates);
+        return Selection.of(of.top().stream().limit(max).toList(), of);
+    }
+
+    /** Returns addresses with blocked producers. The cached list is truncated, so shown queues are added to it. */
+    private List<AddressView> blocked(ApiRequest call, List<String> hosts, List<QueueView> shown) {
+        List<AddressView> blocked = new ArrayList<>();
+        Set<NodeId> known = new HashSet<>();
+        for (AddressView each : snapshots.pressure(call).addresses()) {
+            if (!each.blockedProducers().isEmpty() && hosts.contains(each.virtualHost())) {
+                blocked.add(each);
+                known.add(new NodeId(each.virtualHost(), each.address()));
+            }
+        }
+        List<CompletableFuture<List<AddressView>>> more = shown.stream()
+                .filter(each -> each.blockedProducers() > 0)
+                .filter(each -> !known.contains(new NodeId(each.descriptor().virtualHost(), each.name())))
+                .map(each -> broker.addresses(each.descriptor().virtualHost(), each.name(), true))
+                .toList();
+        more.forEach(each -> blocked.addAll(call.await(each)));
+        return blocked;
+    }
+
+    private static boolean isOfExchange(ApiRequest call) {
+        String kind = call.query("kind");
+        if (kind == null || kind.equals("queue") || kind.equals("exchange")) {
+            return "exchange".equals(kind);
+        }
+        throw ApiException.badRequest("kind is '" + kind + "': expected queue or exchange");
+    }
+
+    // ---- selection
+
+    private List<String> hosts(ApiRequest call) {
+        List<String> visible = call.visible(broker.virtualHosts());
+        String wanted = call.query("vhost");
+        if (wanted == null) {
+            return visible;
+        }
+        if (!visible.contains(wanted)) {
+            throw ApiException
+                    .notFound("no vhost '" + wanted + "' that user '" + call.login().user().name() + "' may use");
+        }
+        return List.of(wanted);
+    }
+
+    private QueueDescriptor queue(String host, String name) {
+        return broker.queue(host, name)
+                .orElseThrow(() -> ApiException.notFound("no queue '" + name + "' in vhost '" + host + "'"));
+    }
+
+    /** Returns the queues bound to an exchange directly or through one other exchange. */
+    private List<QueueDescriptor> boundQueues(String host, String exchange) {
+        if (broker.exchange(host, exchange).isEmpty()) {
+            throw ApiException.notFound("no exchange '" + exchange + "' in vhost '" + host + "'");
+        }
+        List<BindingSpec> all = broker.bindings(host);
+        Set<String> from = new LinkedHashSet<>(Set.of(exchange));
+        all.stream()
+                .filter(each -> each.toExchange() && each.source().equals(exchange))
+                .forEach(each -> from.add(each.destination()));
+        return all.stream()
+                .filter(each -> !each.toExchange() && from.contains(each.source()))
+                .map(BindingSpec::destination)
+                .distinct()
+                .flatMap(each -> broker.queue(host, each).stream())
+                .toList();
+    }
+
+    private static boolean isUsed(QueueView queue) {
+        // A link's own queues always have a consumer.
+        boolean consumed = queue.consumers() > 0 && !queue.name().startsWith(BridgeQueueSpec.PREFIX);
+        return queue.blockedProducers() > 0 || queue.messages() > 0 || consumed
+                || BrokerSnapshotCache.throughput(queue.rates()) > 0;
+    }
+
+    /** Returns the bindings to the queues and adds their sources to {@code exchanges}. */
+    private ArrayNode routes(Set<NodeId> queues, Map<NodeId, ExchangeView> exchanges) {
+        ArrayNode routes = ApiJson.array();
+        for (NodeId queue : queues) {
+            addRoutes(routes, queue, false, exchanges);
+        }
+        for (NodeId exchange : List.copyOf(exchanges.keySet())) {
+            addRoutes(routes, exchange, true, exchanges);
+        }
+        return routes;
+    }
+
+    private void addRoutes(ArrayNode routes, NodeId to, boolean toExchange, Map<NodeId, ExchangeView> exchanges) {
+        Map<String, List<BindingSpec>> bySource = new LinkedHashMap<>();
+        broker.bindingsTo(to.virtualHost(), to.name(), toExchange)
+                .forEach(each -> bySource.computeIfAbsent(each.source(), source -> new ArrayList<>()).add(each));
+        bySource.forEach((source, bindings) -> {
+            if (!add(exchanges, new NodeId(to.virtualHost(), source))) {
+                return;
+            }
+            ObjectNode route = routes.addObject()
+                    .put("vhost", to.virtualHost())
+                    .put("source", source)
+                    .put("destination", to.name())
+                    .put("destination_type", toExchange ? "exchange" : "queue")
+                    .put("bindings", bindings.size());
+            ArrayNode keys = route.putArray("routing_keys");
+            bindings.stream().limit(MAX_KEYS).forEach(each -> keys.add(each.routingKey()));
+        });
+    }
+
+    /** Returns false if the exchange does not exist or the map is full. */
+    private boolean add(Map<NodeId, ExchangeView> exchanges, NodeId node) {
+        if (exchanges.containsKey(node)) {
+            return true;
+        }
+        return exchanges.size() < MAX_EXCHANGES && broker.exchange(node.virtualHost(), node.name())
+                .map(view -> exchanges.put(node, view) == null)
+                .orElse(false);
+    }
+
+    /** Returns the addresses of the exchanges that have limits. */
+    private Map<NodeId, AddressView> limited(ApiRequest call, Set<NodeId> exchanges) {
+        Map<NodeId, CompletableFuture<List<AddressView>>> futures = new LinkedHashMap<>();
+        exchanges.forEach(each -> futures.put(each, broker.addresses(each.virtualHost(), each.name(), false)));
+        Map<NodeId, AddressView> found = new LinkedHashMap<>();
+        futures.forEach((node, response) -> call.await(response).stream()
+                .filter(each -> each.kind().equals("exchange"))
+                .forEach(each -> found.put(node, each)));
+        return found;
+    }
+
+    private static boolean isShown(AddressView address, Set<NodeId> queues, Set<NodeId> exchanges) {
+        NodeId node = new NodeId(address.virtualHost(), address.address());
+        return switch (address.kind()) {
+            case "queue" -> queues.contains(node);
+            case "exchange" -> exchanges.contains(node);
+            case "topic" -> exchanges.contains(new NodeId(address.virtualHost(), AddressOperations.TOPIC_EXCHANGE));
+            default -> true; // a virtual host limit affects every node
+        };
+    }
+
+    // ---- JSON
+
+    private static ObjectNode json(QueueView queue) {
+        ObjectNode json = ApiJson.object()
+                .put("name", queue.name())
+                .put("vhost", queue.descriptor().virtualHost())
+                .put("state", queue.state())
+                .put("paused", queue.paused())
+                .put("consumers", queue.consumers())
+                .put("messages", queue.messages())
+                .put("messages_ready", queue.readyMessages())
+                .put("messages_unacknowledged", queue.unsettledMessages())
+                .put("used_bytes", queue.usedBytes())
+                .put("used_messages", queue.usedMessages())
+                .put("waiting_producers", queue.blockedProducers());
+        json.set("arguments", ApiJson.map(queue.descriptor().spec().arguments()));
+        json.set("limits", CommonJsonFields.limits(queue.limits()));
+        json.set("message_stats", CommonJsonFields.stats(queue.rates()));
+        return json;
+    }
+
+    private static ObjectNode json(ExchangeView exchange, AddressView address) {
+        ObjectNode json = ApiJson.object()
+                .put("name", exchange.spec().name())
+                .put("vhost", exchange.virtualHost())
+                .put("type", exchange.spec().type());
+        if (address == null) {
+            json.putNull("limits");
+            return json.put("used_bytes", 0).put("used_messages", 0).put("waiting_producers", 0);
+        }
+        json.set("limits", CommonJsonFields.limits(address.limits()));
+        return json.put("used_bytes", address.usedBytes())
+                .put("used_messages", address.usedMessages())
+                .put("waiting_producers", address.blockedProducers().size());
+    }
+
+    /** Returns the producers of the shown nodes, blocked producers first. */
+    private static ArrayNode producers(
+            List<ConnectionView> connections, Set<NodeId> queues, Set<NodeId> exchanges, List<AddressView> blocked,
+            ObjectNode omitted) {
+        List<ObjectNode> all = new ArrayList<>();
+        for (ConnectionView connection : connections) {
+            for (ConnectionDetails.Channel channel : connection.details().channels()) {
+                for (ConnectionDetails.Target target : channel.targets()) {
+                    boolean direct = target.exchange().isEmpty();
+                    NodeId node = new NodeId(
+                            connection.virtualHost(), direct ? target.routingKey() : target.exchange());
+                    if ((direct ? queues : exchanges).contains(node)) {
+                        all.add(ApiJson.object()
+                                .put("connection", connection.name())
+                                .put("user", connection.user())
+                                .put("protocol", connection.protocol())
+                                .put("product", connection.product())
+                                .put("producer", target.producer())
+                                .put("vhost", connection.virtualHost())
+                                .put("kind", direct ? "queue" : "exchange")
+                                .put("address", node.name())
+                                .put("messages", target.messages())
+                                .put("waits", isBlocked(connection, target, blocked)));
+                    }
+                }
+            }
+        }
+        omitted.put("producers", Math.max(0, all.size() - MAX_PRODUCERS));
+        ArrayNode json = ApiJson.array();
+        all.stream()
+                .sorted(Comparator.comparing((ObjectNode each) -> !each.path("waits").asBoolean())
+                        .thenComparing(each -> -each.path("messages").asLong()))
+                .limit(MAX_PRODUCERS)
+                .forEach(json::add);
+        return json;
+    }
+
+    private static boolean isBlocked(ConnectionView connection, ConnectionDetails.Target target,
+            List<AddressView> blocked) {
+        return blocked.stream()
+                .filter(each -> each.virtualHost().equals(connection.virtualHost()))
+                .flatMap(each -> each.blockedProducers().stream())
+                .anyMatch(each -> each.connection().equals(connection.name())
+                        && each.producer().endsWith(target.producer()));
+    }
+
+    private static ObjectNode rest(QueueSummary others) {
+        ObjectNode json = ApiJson.object()
+                .put("queues", others.queues())
+                .put("messages", others.messages())
+                .put("waiting_queues", others.waiting());
+        json.set("message_stats", CommonJsonFields.stats(others.rates()));
+        return json;
+    }
+}

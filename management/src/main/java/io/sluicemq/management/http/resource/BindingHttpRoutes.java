@@ -1,0 +1,202 @@
+package io.sluicemq.management.http.resource;
+
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.ColumnSelection;
+import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ListPaginator;
+import java.net.URLDecoder;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** HTTP routes for bindings. {@code properties_key} (routing key and argument hash) identifies a binding. */
+public final class BindingHttpRoutes {
+
+    private static final String TO_QUEUE = "/api/bindings/{vhost}/e/{source}/q/{destination}";
+    private static final String TO_EXCHANGE = "/api/bindings/{vhost}/e/{source}/e/{destination}";
+    private static final String BODY = "`routing_key`, `arguments`";
+
+    private final BrokerAdmin broker;
+
+    /** The source is empty for an implicit binding of the default exchange. */
+    private record VhostBinding(String virtualHost, BindingSpec binding) {}
+
+    private final ListPaginator<VhostBinding> listing = new ListPaginator<VhostBinding>(
+            entry -> entry.binding().destination(),
+            Comparator.comparing(VhostBinding::virtualHost)
+                    .thenComparing(entry -> entry.binding().source())
+                    .thenComparing(entry -> entry.binding().destination())
+                    .thenComparing(entry -> entry.binding().toExchange())
+                    .thenComparing(entry -> propertiesKey(entry.binding())))
+            .key("vhost", VhostBinding::virtualHost)
+            .key("source", entry -> entry.binding().source())
+            .key("destination", entry -> entry.binding().destination())
+            .key("destination_type", entry -> entry.binding().toExchange() ? "exchange" : "queue")
+            .key("routing_key", entry -> entry.binding().routingKey());
+
+    public BindingHttpRoutes(BrokerAdmin broker) {
+        this.broker = broker;
+    }
+
+    public List<HttpRoute> routes() {
+        return List.of(
+                HttpRoute.get("/api/bindings", AdminRole.MONITOR, "All bindings", this::all).paged(),
+                HttpRoute
+                        .get("/api/bindings/{vhost}", AdminRole.MONITOR, "The bindings of a virtual host", this::ofHost)
+                        .paged(),
+                HttpRoute.get(TO_QUEUE, AdminRole.MONITOR, "The bindings from an exchange to a queue",
+                        call -> between(call, false)),
+                HttpRoute.post(TO_QUEUE, AdminRole.OPERATOR, "Binds a queue to an exchange", BODY,
+                        call -> bind(call, false)),
+                HttpRoute.get(TO_QUEUE + "/{properties_key}", AdminRole.MONITOR, "A queue binding",
+                        call -> one(call, false)),
+                HttpRoute.delete(TO_QUEUE + "/{properties_key}", AdminRole.OPERATOR, "Deletes a queue binding",
+                        call -> unbind(call, false)),
+                HttpRoute.get(TO_EXCHANGE, AdminRole.MONITOR, "The bindings from an exchange to another",
+                        call -> between(call, true)),
+                HttpRoute.post(TO_EXCHANGE, AdminRole.OPERATOR, "Binds an exchange to another", BODY,
+                        call -> bind(call, true)),
+                HttpRoute.get(TO_EXCHANGE + "/{properties_key}", AdminRole.MONITOR, "An exchange binding",
+                        call -> one(call, true)),
+                HttpRoute.delete(TO_EXCHANGE + "/{properties_key}", AdminRole.OPERATOR, "Deletes an exchange binding",
+                        call -> unbind(call, true)));
+    }
+
+    // ---- JSON
+
+    static ObjectNode json(String virtualHost, BindingSpec binding) {
+        ObjectNode json = ApiJson.object()
+                .put("source", binding.source())
+                .put("vhost", virtualHost)
+                .put("destination", binding.destination())
+                .put("destination_type", binding.toExchange() ? "exchange" : "queue")
+                .put("routing_key", binding.routingKey());
+        json.set("arguments", ApiJson.map(binding.arguments()));
+        return json.put("properties_key", propertiesKey(binding));
+    }
+
+    static ObjectNode ofDefaultExchange(String virtualHost, String queue) {
+        return json(virtualHost, new BindingSpec("", queue, false, queue, Map.of()));
+    }
+
+    static String propertiesKey(BindingSpec binding) {
+        String key = formEncode(binding.routingKey());
+        if (binding.arguments().isEmpty()) {
+            return key.isEmpty() ? "~" : key;
+        }
+        return key + "~" + hash(binding.arguments());
+    }
+
+    private static String formEncode(String text) {
+        return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("*", "%2A");
+    }
+
+    private static String hash(Map<String, Object> arguments) {
+        try {
+            byte[] digest = MessageDigest.getInstance("SHA-256")
+                    .digest(ApiJson.bytes(ApiJson.map(new TreeMap<>(arguments))));
+            return Base64.getUrlEncoder().withoutPadding().encodeToString(digest).substring(0, 16);
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("SHA-256 is not available in this JVM", e);
+        }
+    }
+
+    // ---- lists
+
+    private ApiResponse all(ApiRequest call) {
+        return list(call, call.visible(broker.virtualHosts()));
+    }
+
+    private ApiResponse ofHost(ApiRequest call) {
+        return list(call, List.of(call.virtualHost()));
+    }
+
+    private ApiResponse list(ApiRequest call, List<String> hosts) {
+        List<VhostBinding> all = new ArrayList<>();
+        for (String host : hosts) {
+            broker.queues(host).forEach(queue -> all.add(new VhostBinding(
+                    host, new BindingSpec("", queue.name(), false, queue.name(), Map.of()))));
+            broker.bindings(host).forEach(binding -> all.add(new VhostBinding(host, binding)));
+        }
+        return listing.page(call, all)
+                .toResponse(entry -> json(entry.virtualHost(), entry.binding()), ColumnSelection.of(call));
+    }
+
+    private List<BindingSpec> existing(ApiRequest call, boolean toExchange) {
+        String host = call.virtualHost();
+        String source = ExchangeHttpRoutes.resolveName(call.path("source"));
+        String destination = call.path("destination");
+        if (source.isEmpty() && !toExchange) {
+            return broker.queue(host, destination)
+                    .map(queue -> List.of(new BindingSpec("", destination, false, destination, Map.of())))
+                    .orElse(List.of());
+        }
+        return broker.bindingsTo(host, destination, toExchange).stream()
+                .filter(binding -> binding.source().equals(source))
+                .toList();
+    }
+
+    private ApiResponse between(ApiRequest call, boolean toExchange) {
+        ArrayNode all = ApiJson.array();
+        existing(call, toExchange).forEach(binding -> all.add(json(call.path("vhost"), binding)));
+        return ApiResponse.of(all);
+    }
+
+    private BindingSpec find(ApiRequest call, boolean toExchange) {
+        // The key is already percent-encoded; clients may or may not encode it again.
+        String key = call.path("properties_key");
+        return existing(call, toExchange).stream()
+                .filter(binding -> hasKey(binding, key))
+                .findFirst()
+                .orElseThrow(() -> ApiException.notFound("no such binding"));
+    }
+
+    private static boolean hasKey(BindingSpec binding, String key) {
+        String[] parts = key.split("~", 2);
+        String hash = binding.arguments().isEmpty() ? "" : hash(binding.arguments());
+        try {
+            return binding.routingKey().equals(URLDecoder.decode(parts[0], StandardCharsets.UTF_8))
+                    && hash.equals(parts.length == 2 ? parts[1] : "");
+        } catch (IllegalArgumentException e) {
+            throw ApiException.badRequest("the properties key '" + key + "' has an invalid percent-encoding");
+        }
+    }
+
+    private ApiResponse one(ApiRequest call, boolean toExchange) {
+        return ApiResponse.of(json(call.path("vhost"), find(call, toExchange)));
+    }
+
+    // ---- actions
+
+    private ApiResponse bind(ApiRequest call, boolean toExchange) {
+        String host = call.virtualHost();
+        BindingSpec binding = new BindingSpec(
+                ExchangeHttpRoutes.resolveName(call.path("source")), call.path("destination"), toExchange,
+                call.text("routing_key", ""), call.arguments("arguments"));
+        call.await(broker.bind(call.actor(), host, binding));
+        // Relative to the request's path. Clients decode the last segment to obtain the properties key.
+        String location = formEncode(binding.destination()) + "/" + formEncode(propertiesKey(binding));
+        return ApiResponse.of(201).withHeader("Location", location.replace("+", "%20"));
+    }
+
+    private ApiResponse unbind(ApiRequest call, boolean toExchange) {
+        BindingSpec binding = find(call, toExchange);
+        call.await(broker.unbind(call.actor(), call.path("vhost"), binding));
+        return ApiResponse.of(204);
+    }
+}

@@ -1,0 +1,164 @@
+package io.sluicemq.management.http.resource;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.ExchangeView;
+import io.sluicemq.api.admin.ProvisioningAdmin;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.ColumnSelection;
+import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ListPaginator;
+import java.util.Comparator;
+import java.util.List;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** HTTP routes for exchanges and publishing. Paths refer to the default exchange as {@code amq.default}. */
+public final class ExchangeHttpRoutes {
+
+    private static final String ONE = "/api/exchanges/{vhost}/{name}";
+    private static final String DEFAULT = "amq.default";
+
+    private final BrokerAdmin broker;
+    private final ProvisioningAdmin provisioning;
+
+    private final ListPaginator<ExchangeView> listing = new ListPaginator<ExchangeView>(
+            exchange -> exchange.spec().name(),
+            Comparator.comparing(ExchangeView::virtualHost).thenComparing(exchange -> exchange.spec().name()))
+            .key("name", exchange -> exchange.spec().name())
+            .key("vhost", ExchangeView::virtualHost)
+            .key("type", exchange -> exchange.spec().type())
+            .key("durable", exchange -> exchange.spec().durable())
+            .key("auto_delete", exchange -> exchange.spec().autoDelete())
+            .key("internal", exchange -> exchange.spec().internal())
+            .key("bindings", ExchangeView::bindings);
+
+    public ExchangeHttpRoutes(BrokerAdmin broker, ProvisioningAdmin provisioning) {
+        this.provisioning = provisioning;
+        this.broker = broker;
+    }
+
+    public List<HttpRoute> routes() {
+        return List.of(
+                HttpRoute.get("/api/exchanges", AdminRole.MONITOR, "All exchanges", this::all).paged(),
+                HttpRoute
+                        .get("/api/exchanges/{vhost}", AdminRole.MONITOR, "The exchanges of a virtual host",
+                                this::ofHost)
+                        .paged(),
+                HttpRoute.get(ONE, AdminRole.MONITOR, "An exchange", this::one),
+                HttpRoute.put(ONE, AdminRole.OPERATOR, "Declares an exchange",
+                        "`type`, `durable` (true), `auto_delete` (false), `internal` (false), `arguments`",
+                        this::declare),
+                HttpRoute.delete(ONE, AdminRole.OPERATOR, "Deletes an exchange", this::delete)
+                        .with("if-unused", "boolean", "fail if the exchange is the source of a binding"),
+                HttpRoute.get(ONE + "/bindings/source", AdminRole.MONITOR, "The outgoing bindings of an exchange",
+                        this::bindingsFrom),
+                HttpRoute.get(ONE + "/bindings/destination", AdminRole.MONITOR, "The incoming bindings of an exchange",
+                        this::bindingsTo),
+                HttpRoute.post(ONE + "/publish", AdminRole.OPERATOR, "Publishes a message",
+                        "`routing_key`, `payload`, `payload_encoding` (string or base64), `properties`",
+                        this::publish));
+    }
+
+    public static String resolveName(String name) {
+        return name.equals(DEFAULT) ? "" : name;
+    }
+
+    public static boolean isPredeclared(String name) {
+        return name.isEmpty() || name.startsWith("amq.");
+    }
+
+    private static String name(ApiRequest call) {
+        return resolveName(call.path("name"));
+    }
+
+    private ExchangeView find(ApiRequest call) {
+        return broker.exchange(call.virtualHost(), name(call))
+                .orElseThrow(() -> ApiException.notFound(
+                        "no exchange '" + call.path("name") + "' in vhost '" + call.path("vhost") + "'"));
+    }
+
+    private ApiResponse all(ApiRequest call) {
+        return list(call, call.visible(broker.virtualHosts()).stream()
+                .flatMap(each -> broker.exchanges(each).stream())
+                .toList());
+    }
+
+    private ApiResponse ofHost(ApiRequest call) {
+        return list(call, broker.exchanges(call.virtualHost()));
+    }
+
+    private ApiResponse list(ApiRequest call, List<ExchangeView> all) {
+        return listing.page(call, all).toResponse(this::json, ColumnSelection.of(call));
+    }
+
+    private ApiResponse one(ApiRequest call) {
+        return ApiResponse.of(json(find(call)));
+    }
+
+    private ObjectNode json(ExchangeView exchange) {
+        ExchangeSpec spec = exchange.spec();
+        ObjectNode json = ApiJson.object()
+                .put("name", spec.name())
+                .put("vhost", exchange.virtualHost())
+                .put("type", spec.type())
+                .put("durable", spec.durable())
+                .put("auto_delete", spec.autoDelete())
+                .put("internal", spec.internal())
+                .put("bindings", exchange.bindings());
+        json.set("arguments", ApiJson.map(spec.arguments()));
+        String policy = provisioning.policiesOfExchange(exchange.virtualHost(), spec.name()).policy();
+        return policy == null ? json : json.put("policy", policy);
+    }
+
+    private ApiResponse declare(ApiRequest call) {
+        String host = call.virtualHost();
+        boolean exists = broker.exchange(host, name(call)).isPresent();
+        if (!exists) {
+            ApiException.rejectReservedName(BrokerError.Kind.EXCHANGE, name(call));
+        }
+        call.await(broker.declareExchange(call.actor(), host, read(call, name(call))));
+        return ApiResponse.of(exists ? 204 : 201);
+    }
+
+    public static ExchangeSpec read(ApiRequest body, String name) {
+        return new ExchangeSpec(name, body.text("type", "direct"), body.flag("durable", true),
+                body.flag("auto_delete", false), body.flag("internal", false), body.arguments("arguments"));
+    }
+
+    private ApiResponse delete(ApiRequest call) {
+        ExchangeView found = find(call);
+        call.await(broker.deleteExchange(
+                call.actor(), found.virtualHost(), found.spec().name(), call.flag("if-unused")));
+        return ApiResponse.of(204);
+    }
+
+    private ApiResponse bindingsFrom(ApiRequest call) {
+        ExchangeView found = find(call);
+        ArrayNode all = ApiJson.array();
+        broker.bindings(found.virtualHost()).stream()
+                .filter(binding -> binding.source().equals(found.spec().name()))
+                .forEach(binding -> all.add(BindingHttpRoutes.json(found.virtualHost(), binding)));
+        return ApiResponse.of(all);
+    }
+
+    private ApiResponse bindingsTo(ApiRequest call) {
+        ExchangeView found = find(call);
+        ArrayNode all = ApiJson.array();
+        broker.bindingsTo(found.virtualHost(), found.spec().name(), true)
+                .forEach(binding -> all.add(BindingHttpRoutes.json(found.virtualHost(), binding)));
+        return ApiResponse.of(all);
+    }
+
+    private ApiResponse publish(ApiRequest call) {
+        String host = call.virtualHost();
+        int reached = call.await(
+                broker.publish(call.actor(), host, MessageJsonCodec.publication(call, name(call))));
+        return ApiResponse.of(ApiJson.object().put("routed", reached > 0).put("queues", reached));
+    }
+}

@@ -1,0 +1,219 @@
+package io.sluicemq.management.http.resource;
+
+import io.sluicemq.api.admin.AdminPublishRequest;
+import io.sluicemq.api.admin.MessageView;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Property;
+import io.sluicemq.api.value.Binary;
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.Base64;
+import java.util.EnumMap;
+import java.util.Map;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Converts messages of any protocol to and from the JSON format of RabbitMQ's HTTP API. */
+final class MessageJsonCodec {
+
+    private static final String APP_ID = "x-basic-app-id";
+
+    private MessageJsonCodec() {}
+
+    // ---- encoding
+
+    static ObjectNode json(MessageView message, boolean base64) {
+        ObjectNode json = ApiJson.object()
+                .put("payload_bytes", message.bodyBytes())
+                .put("redelivered", message.redelivered())
+                .put("exchange", message.exchange())
+                .put("routing_key", message.routingKey())
+                .put("message_count", message.remaining())
+                .put("delivery_count", message.deliveryCount())
+                .put("format", message.format());
+        if (message.publishedMillis() > 0) {
+            json.put("published", message.publishedMillis());
+        } else {
+            json.putNull("published");
+        }
+        json.set("properties", properties(message));
+        String text = base64 ? null : text(message.body(), message.body().length < message.bodyBytes());
+        json.put("payload", text != null ? text : Base64.getEncoder().encodeToString(message.body()));
+        json.put("payload_encoding", text != null ? "string" : "base64");
+        return json;
+    }
+
+    /** Returns null if the bytes are not valid UTF-8. */
+    private static String text(byte[] bytes, boolean truncated) {
+        // Truncation may have split the last character, which has at most four bytes.
+        for (int trim = 0; trim < (truncated ? Math.min(4, bytes.length + 1) : 1); trim++) {
+            try {
+                return StandardCharsets.UTF_8.newDecoder()
+                        .decode(ByteBuffer.wrap(bytes, 0, bytes.length - trim))
+                        .toString();
+            } catch (CharacterCodingException e) {
+                continue; // retry with one byte fewer
+            }
+        }
+        return null;
+    }
+
+    private static ObjectNode properties(MessageView view) {
+        PortableMessage message = view.message();
+        ObjectNode json = ApiJson.object().put("delivery_mode", view.durable() ? 2 : 1);
+        if (message.priority() != null) {
+            json.put("priority", message.priority());
+        }
+        message.properties().forEach((property, value) -> {
+            switch (property) {
+                case MESSAGE_ID -> json.set("message_id", ApiJson.value(value));
+                case USER_ID ->
+                    json.put("user_id", value instanceof Binary binary
+                            ? new String(binary.bytes(), StandardCharsets.UTF_8)
+                            : value.toString());
+                case TO -> json.set("to", ApiJson.value(value));
+                case SUBJECT -> json.set("type", ApiJson.value(value));
+                case REPLY_TO -> json.set("reply_to", ApiJson.value(value));
+                case CORRELATION_ID -> json.set("correlation_id", ApiJson.value(value));
+                case CONTENT_TYPE -> json.set("content_type", ApiJson.value(value));
+                case CONTENT_ENCODING -> json.set("content_encoding", ApiJson.value(value));
+                case EXPIRY_TIME -> json.set("absolute_expiry_time", ApiJson.value(value));
+                case CREATION_TIME ->
+                    json.put("timestamp", value instanceof Instant time ? time.getEpochSecond() : 0);
+                case GROUP_ID -> json.set("group_id", ApiJson.value(value));
+                case GROUP_SEQUENCE -> json.set("group_sequence", ApiJson.value(value));
+                case REPLY_TO_GROUP_ID -> json.set("reply_to_group_id", ApiJson.value(value));
+            }
+        });
+        Object appId = message.annotations().get(APP_ID);
+        if (appId != null) {
+            json.set("app_id", ApiJson.value(appId));
+        }
+        ObjectNode headers = ApiJson.map(message.headers());
+        if (!view.deaths().isEmpty()) {
+            headers.set("x-death", deaths(view));
+        }
+        json.set("headers", headers);
+        return json;
+    }
+
+    private static ArrayNode deaths(MessageView view) {
+        ArrayNode all = ApiJson.array();
+        for (DeadLetterEvent death : view.deaths()) {
+            ObjectNode json = all.addObject()
+                    .put("queue", death.queue())
+                    .put("reason", death.reason().label())
+                    .put("count", death.count())
+                    .put("exchange", death.exchange())
+                    .put("time", death.firstTimeMillis() / 1000);
+            ArrayNode keys = json.putArray("routing-keys");
+            death.routingKeys().forEach(keys::add);
+        }
+        return all;
+    }
+
+    // ---- decoding
+
+    /** Parses the body of a publish request. */
+    static AdminPublishRequest publication(ApiRequest call, String exchange) {
+        JsonNode given = call.json().path("properties");
+        if (!given.isMissingNode() && !given.isObject() && !(given.isArray() && given.isEmpty())) {
+            throw ApiException.badRequest("properties is " + given + ": expected an object");
+        }
+        Map<Property, Object> properties = new EnumMap<>(Property.class);
+        PropertyParser parser = new PropertyParser();
+        given.forEachEntry((name, value) -> parser.read(call, name, value, properties));
+        return new AdminPublishRequest(
+                exchange, call.text("routing_key", ""), parser.durable, parser.priority, parser.ttlMillis,
+                parser.appId, properties, parser.headers, payload(call));
+    }
+
+    private static byte[] payload(ApiRequest call) {
+        String payload = call.text("payload");
+        return switch (call.text("payload_encoding", "string")) {
+            case "string" -> payload.getBytes(StandardCharsets.UTF_8);
+            case "base64" -> {
+                try {
+                    yield Base64.getDecoder().decode(payload);
+                } catch (IllegalArgumentException e) {
+                    throw ApiException.badRequest("payload is not base64");
+                }
+            }
+            default ->
+                throw ApiException.badRequest("payload_encoding is '" + call.text("payload_encoding")
+                        + "': expected string or base64");
+        };
+    }
+
+    /** Parses {@code properties} and keeps the values that have no {@link Property}. */
+    private static final class PropertyParser {
+
+        private boolean durable;
+        private Integer priority;
+        private Long ttlMillis;
+        private String appId;
+        private Map<String, Object> headers = Map.of();
+
+        void read(ApiRequest call, String name, JsonNode value, Map<Property, Object> properties) {
+            switch (name) {
+                case "delivery_mode" -> durable = number(name, value, 1, 2) == 2;
+                case "priority" -> priority = (int) number(name, value, 0, 255);
+                case "expiration" -> ttlMillis = number(name, value, 0, 0xFFFF_FFFFL);
+                case "timestamp" ->
+                    properties.put(
+                            Property.CREATION_TIME,
+                            Instant.ofEpochSecond(number(name, value, 0, 253_402_300_799L)));
+                case "content_type" -> properties.put(Property.CONTENT_TYPE, text(name, value));
+                case "content_encoding" -> properties.put(Property.CONTENT_ENCODING, text(name, value));
+                case "correlation_id" -> properties.put(Property.CORRELATION_ID, text(name, value));
+                case "reply_to" -> properties.put(Property.REPLY_TO, text(name, value));
+                case "message_id" -> properties.put(Property.MESSAGE_ID, text(name, value));
+                case "type" -> properties.put(Property.SUBJECT, text(name, value));
+                case "app_id" -> appId = text(name, value);
+                case "user_id" -> {
+                    if (!call.login().user().maySendAs(text(name, value))) {
+                        throw ApiException.badRequest("user_id is '" + text(name, value) + "', but the user is '"
+                                + call.login().user().name() + "'");
+                    }
+                    properties.put(
+                            Property.USER_ID, new Binary(value.asString().getBytes(StandardCharsets.UTF_8)));
+                }
+                case "headers" -> {
+                    if (!value.isObject()) {
+                        throw ApiException.badRequest("headers is " + value + ": expected an object");
+                    }
+                    headers = ApiJson.plainMap(value);
+                }
+                default -> throw ApiException.badRequest("unknown message property " + name);
+            }
+        }
+
+        private static String text(String name, JsonNode value) {
+            if (!value.isString() || value.asString().getBytes(StandardCharsets.UTF_8).length > 255) {
+                throw ApiException.badRequest(name + " is " + value + ": expected a string of at most 255 bytes");
+            }
+            return value.asString();
+        }
+
+        private static long number(String name, JsonNode value, long min, long max) {
+            long number = min - 1;
+            if (value.isIntegralNumber() && value.canConvertToLong()) {
+                number = value.asLong();
+            } else if (value.isString() && value.asString().matches("\\d{1,18}")) {
+                number = Long.parseLong(value.asString());
+            }
+            if (number < min || number > max) {
+                throw ApiException.badRequest(
+                        name + " is " + value + ": expected a number from " + min + " to " + max);
+            }
+            return number;
+        }
+    }
+}

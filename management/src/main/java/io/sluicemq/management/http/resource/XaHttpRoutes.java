@@ -1,0 +1,97 @@
+package io.sluicemq.management.http.resource;
+
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.XaBranchView;
+import io.sluicemq.api.admin.XaBranchView.Action;
+import io.sluicemq.api.session.XaId;
+import io.sluicemq.api.session.XaResult;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.ColumnSelection;
+import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ListPaginator;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import tools.jackson.databind.node.ObjectNode;
+
+/** HTTP routes that list XA branches and complete them heuristically. */
+public final class XaHttpRoutes {
+
+    private final BrokerAdmin broker;
+    private final ListPaginator<XaBranchView> listing = new ListPaginator<XaBranchView>(
+            branch -> branch.xid().toString(), Comparator.comparingLong(XaBranchView::ageMillis).reversed())
+            .key("vhost", XaBranchView::virtualHost)
+            .key("user", XaBranchView::user)
+            .key("state", XaBranchView::state)
+            .key("age_ms", XaBranchView::ageMillis);
+
+    public XaHttpRoutes(BrokerAdmin broker) {
+        this.broker = broker;
+    }
+
+    public List<HttpRoute> routes() {
+        return List.of(
+                HttpRoute.get("/api/xa", AdminRole.MONITOR, "All XA branches, oldest first",
+                        call -> list(call, call.visible(broker.virtualHosts()))).paged(),
+                HttpRoute.get("/api/xa/{vhost}", AdminRole.MONITOR, "The XA branches of a virtual host",
+                        call -> list(call, List.of(call.virtualHost()))).paged(),
+                action(Action.COMMIT, "Commits a prepared XA branch heuristically", "committed"),
+                action(Action.ROLLBACK, "Rolls back an XA branch, heuristically if it is prepared", "rolled back"),
+                action(Action.FORGET, "Discards the outcome of a heuristically completed XA branch", "forgot"));
+    }
+
+    private ApiResponse list(ApiRequest call, List<String> hosts) {
+        List<XaBranchView> all = new ArrayList<>();
+        hosts.forEach(host -> all.addAll(call.await(broker.xaBranches(host))));
+        return listing.page(call, all).toResponse(XaHttpRoutes::toJson, ColumnSelection.of(call));
+    }
+
+    private static ObjectNode toJson(XaBranchView branch) {
+        ObjectNode json = ApiJson.object()
+                .put("xid", branch.xid().toString())
+                .put("vhost", branch.virtualHost())
+                .put("user", branch.user())
+                .put("state", branch.state())
+                .put("age_ms", branch.ageMillis())
+                .put("sends", branch.sends())
+                .put("acknowledgements", branch.acknowledgements());
+        branch.queues().forEach(json.putArray("queues")::add);
+        return json;
+    }
+
+    private HttpRoute action(Action action, String summary, String verb) {
+        String path = "/api/xa/{vhost}/{xid}/" + action.name().toLowerCase(Locale.ROOT);
+        return HttpRoute.post(path, AdminRole.ADMINISTRATOR, summary, "empty", call -> resolve(call, action, verb));
+    }
+
+    private ApiResponse resolve(ApiRequest call, Action action, String verb) {
+        String host = call.virtualHost();
+        XaId xid = xid(call.path("xid"));
+        XaResult result = call.await(broker.resolveXaBranch(host, xid, action));
+        if (!result.isOk()) {
+            throw result.code() == XaResult.Code.XAER_NOTA
+                    ? ApiException.notFound(result.description())
+                    : new ApiException(409, "conflict", result.description());
+        }
+        String text = verb + " XA branch " + xid + " in vhost '" + host + "'";
+        AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), text);
+        broker.recordEvent(BrokerEvent.Kind.ADMIN_ACTION, host, xid.toString(), call.actor() + " " + text);
+        return ApiResponse.of(ApiJson.object().put("xid", xid.toString()));
+    }
+
+    private static XaId xid(String text) {
+        try {
+            return XaId.parse(text);
+        } catch (IllegalArgumentException e) {
+            throw ApiException.badRequest("invalid XID '" + text + "': expected FORMAT-GLOBAL-BRANCH in hexadecimal");
+        }
+    }
+}

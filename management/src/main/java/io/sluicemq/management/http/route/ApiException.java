@@ -1,0 +1,130 @@
+package io.sluicemq.management.http.route;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.users.UserChangeException;
+import java.util.function.Supplier;
+
+/** Aborts an API request with an HTTP error status and reason. */
+public final class ApiException extends RuntimeException {
+
+    private static final long serialVersionUID = 1L;
+
+    private final int status;
+    private final String error;
+    private final String header;
+    private final String value;
+
+    /** @param error a machine-readable code, such as {@code bad_request} */
+    public ApiException(int status, String error, String reason) {
+        this(status, error, reason, null, null);
+    }
+
+    private ApiException(int status, String error, String reason, String header, String value) {
+        super(reason, null, false, false);
+        this.status = status;
+        this.error = error;
+        this.header = header;
+        this.value = value;
+    }
+
+    public ApiException withHeader(String name, String text) {
+        return new ApiException(status, error, getMessage(), name, text);
+    }
+
+    public static ApiException badRequest(String reason) {
+        return new ApiException(400, "bad_request", reason);
+    }
+
+    public static ApiException notFound(String reason) {
+        return new ApiException(404, "not_found", reason);
+    }
+
+    public static ApiException forbidden(String reason) {
+        return new ApiException(403, "forbidden", reason);
+    }
+
+    public static ApiException busy(String reason) {
+        return new ApiException(503, "busy", reason).withHeader("Retry-After", "1");
+    }
+
+    /** Runs an admin operation, reporting an invalid argument as 400 and an invalid state as 409. */
+    public static <T> T call(Supplier<T> operation) {
+        try {
+            return operation.get();
+        } catch (IllegalArgumentException e) {
+            throw badRequest(e.getMessage());
+        } catch (IllegalStateException | UserChangeException e) {
+            throw new ApiException(409, "conflict", e.getMessage());
+        }
+    }
+
+    /** Like {@link #call}, for an operation without a result. */
+    public static void run(Runnable operation) {
+        call(() -> {
+            operation.run();
+            return null;
+        });
+    }
+
+    /** Uses the same error text as AMQP 0-9-1. */
+    public static void rejectReservedName(BrokerError.Kind kind, String name) {
+        if (name.startsWith("amq.")) {
+            throw forbidden(kind.label() + " name '" + name + "' contains reserved prefix 'amq.*'");
+        }
+    }
+
+    /** Returns the text with which the API reports an error. */
+    public static String describe(BrokerError error) {
+        return of(error).getMessage();
+    }
+
+    public static ApiException of(BrokerError error) {
+        return switch (error) {
+            case BrokerError.NotFound e ->
+                notFound("no " + e.kind().label() + " '" + e.name() + "'"
+                        + (e.kind() == BrokerError.Kind.VIRTUAL_HOST ? "" : in(e.virtualHost())));
+            case BrokerError.Inequivalent e ->
+                badRequest("inequivalent arg '" + e.property() + "' for " + e.kind().label() + " '" + e.name() + "'"
+                        + in(e.virtualHost()) + ": received " + e.received() + " but current is " + e.current());
+            case BrokerError.Locked e ->
+                badRequest("queue '" + e.queue() + "'" + in(e.virtualHost())
+                        + " is exclusive: only the connection that declared it may use it");
+            case BrokerError.ExclusiveUse e ->
+                badRequest("queue '" + e.queue() + "'" + in(e.virtualHost()) + " is in exclusive use");
+            case BrokerError.InUse e ->
+                badRequest(e.kind().label() + " '" + e.name() + "'" + in(e.virtualHost()) + " is in use");
+            case BrokerError.NotEmpty e ->
+                badRequest("queue '" + e.queue() + "'" + in(e.virtualHost()) + " is not empty");
+            case BrokerError.InvalidArgument e ->
+                badRequest("invalid arg '" + e.argument() + "' for " + e.kind().label() + " '" + e.name() + "'"
+                        + in(e.virtualHost()) + ": " + e.reason());
+            case BrokerError.UnknownExchangeType e -> badRequest("unknown exchange type '" + e.type() + "'");
+            case BrokerError.NotAllowed e ->
+                badRequest(e.kind().label() + " '" + e.name() + "'" + in(e.virtualHost()) + ": " + e.reason());
+            case BrokerError.AccessRefused e -> forbidden(e.reason());
+            case BrokerError.LoginRefused e -> new ApiException(401, "not_authorised", e.reason());
+            case BrokerError.IdentityInUse e ->
+                new ApiException(409, "conflict", "'" + e.identity() + "' is in use" + in(e.virtualHost()));
+            case BrokerError.LimitReached e ->
+                new ApiException(409, "limit_reached", e.resource() + " of '" + e.name() + "'" + in(e.virtualHost())
+                        + ": the limit is " + e.limit());
+            case BrokerError.AddressFull e ->
+                new ApiException(409, "address_full",
+                        "'" + e.address() + "'" + in(e.virtualHost()) + ": " + e.reason());
+            case BrokerError.Unavailable e -> new ApiException(503, "unavailable", e.reason());
+        };
+    }
+
+    private static String in(String virtualHost) {
+        return " in vhost '" + virtualHost + "'";
+    }
+
+    public int status() {
+        return status;
+    }
+
+    public ApiResponse toResponse() {
+        ApiResponse response = ApiResponse.error(status, error, getMessage());
+        return header == null ? response : response.withHeader(header, value);
+    }
+}

@@ -1,0 +1,171 @@
+package io.sluicemq.management.http.route;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.StreamWriteFeature;
+import tools.jackson.core.exc.JacksonIOException;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectWriter;
+import tools.jackson.databind.SequenceWriter;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** JSON parsing and serialization for the HTTP API. */
+public final class ApiJson {
+
+    /** A parsed token uses up to fifty times its encoded size, so the request size alone is not a sufficient limit. */
+    private static final int MAX_REQUEST_TOKENS = 20_000;
+
+    private static final JsonMapper MAPPER = JsonMapper.builder(JsonFactory.builder()
+            .streamReadConstraints(StreamReadConstraints.builder().maxNestingDepth(64).build())
+            .build())
+            .build();
+
+    private static final JsonMapper REQUEST_MAPPER = limitedTo(MAX_REQUEST_TOKENS);
+
+    /** Keeps the tree within about a tenth of the heap. */
+    private static final JsonMapper DEFINITIONS_MAPPER = limitedTo(Runtime.getRuntime().maxMemory() / 1024);
+
+    private ApiJson() {}
+
+    private static JsonMapper limitedTo(long tokens) {
+        return JsonMapper.builder(JsonFactory.builder()
+                .streamReadConstraints(
+                        StreamReadConstraints.builder().maxNestingDepth(64).maxTokenCount(tokens).build())
+                .build())
+                .build();
+    }
+
+    public static ObjectNode object() {
+        return MAPPER.createObjectNode();
+    }
+
+    public static ArrayNode array() {
+        return MAPPER.createArrayNode();
+    }
+
+    public static byte[] bytes(JsonNode json) {
+        return MAPPER.writeValueAsBytes(json);
+    }
+
+    /** Writes an array, converting one element at a time. Leaves the stream open. */
+    public static <T> void writeArray(OutputStream out, List<T> items, Function<T, JsonNode> toJson) throws IOException {
+        ObjectWriter writer = MAPPER.writer()
+                .withoutFeatures(StreamWriteFeature.AUTO_CLOSE_TARGET, StreamWriteFeature.FLUSH_PASSED_TO_STREAM);
+        try (SequenceWriter array = writer.writeValuesAsArray(out)) {
+            items.forEach(each -> array.write(toJson.apply(each)));
+        } catch (JacksonIOException e) {
+            throw e.getCause();
+        }
+    }
+
+    public static JsonNode tree(Object value) {
+        return MAPPER.valueToTree(value);
+    }
+
+    /** Parses an object; empty input yields an empty object. */
+    public static ObjectNode read(byte[] bytes) {
+        return read(MAPPER, bytes);
+    }
+
+    /** Like {@link #read(byte[])}, for untrusted input. */
+    public static ObjectNode readRequest(byte[] bytes) {
+        return read(REQUEST_MAPPER, bytes);
+    }
+
+    /** Like {@link #readRequest}, for a large document. Callers must hold only one at a time. */
+    public static ObjectNode readDefinitions(byte[] bytes) {
+        return read(DEFINITIONS_MAPPER, bytes);
+    }
+
+    private static ObjectNode read(JsonMapper mapper, byte[] bytes) {
+        if (bytes.length == 0) {
+            return object();
+        }
+        try {
+            if (mapper.readTree(bytes) instanceof ObjectNode object) {
+                return object;
+            }
+        } catch (JacksonException e) {
+            throw ApiException.badRequest("the body is not JSON: " + e.getOriginalMessage());
+        }
+        throw ApiException.badRequest("the body is not a JSON object");
+    }
+
+    /** Converts a header or argument value. Types without a JSON equivalent become strings. */
+    public static JsonNode value(Object value) {
+        return switch (value) {
+            case null -> MAPPER.nullNode();
+            case String text -> MAPPER.getNodeFactory().stringNode(text);
+            case Boolean bool -> MAPPER.getNodeFactory().booleanNode(bool);
+            case Byte number -> MAPPER.getNodeFactory().numberNode(number.longValue());
+            case Short number -> MAPPER.getNodeFactory().numberNode(number.longValue());
+            case Integer number -> MAPPER.getNodeFactory().numberNode(number.longValue());
+            case Long number -> MAPPER.getNodeFactory().numberNode(number);
+            case Float number -> decimal(number.doubleValue());
+            case Double number -> decimal(number);
+            case byte[] bytes ->
+                MAPPER.getNodeFactory().stringNode(Base64.getEncoder().encodeToString(bytes));
+            case Map<?, ?> map -> map(map);
+            case Collection<?> list -> {
+                ArrayNode array = array();
+                list.forEach(each -> array.add(value(each)));
+                yield array;
+            }
+            default -> MAPPER.getNodeFactory().stringNode(value.toString());
+        };
+    }
+
+    private static JsonNode decimal(double number) {
+        return Double.isFinite(number)
+                ? MAPPER.getNodeFactory().numberNode(number)
+                : MAPPER.getNodeFactory().stringNode(Double.toString(number));
+    }
+
+    public static ObjectNode map(Map<?, ?> map) {
+        ObjectNode object = object();
+        map.forEach((name, value) -> object.set(String.valueOf(name), value(value)));
+        return object;
+    }
+
+    /** Converts JSON to a header or argument value. Integers become Integer or Long, other numbers Double. */
+    static Object plain(JsonNode node) {
+        return switch (node.getNodeType()) {
+            case STRING -> node.asString();
+            case BOOLEAN -> node.asBoolean();
+            case NUMBER -> {
+                if (node.isIntegralNumber()) {
+                    if (!node.canConvertToLong()) {
+                        throw ApiException.badRequest("the number " + node + " is too large");
+                    }
+                    yield node.canConvertToInt() ? (Object) node.asInt() : (Object) node.asLong();
+                }
+                yield node.asDouble();
+            }
+            case ARRAY -> {
+                List<Object> list = new ArrayList<>();
+                node.forEach(each -> list.add(plain(each)));
+                yield list;
+            }
+            case OBJECT -> plainMap(node);
+            default -> null;
+        };
+    }
+
+    public static Map<String, Object> plainMap(JsonNode node) {
+        Map<String, Object> map = new LinkedHashMap<>();
+        node.forEachEntry((name, value) -> map.put(name, plain(value)));
+        return map;
+    }
+}

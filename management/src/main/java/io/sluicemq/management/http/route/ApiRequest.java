@@ -1,0 +1,268 @@
+package io.sluicemq.management.http.route;
+
+import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.AdminLogin;
+import io.sluicemq.api.admin.OperationRejectedException;
+import io.sluicemq.api.users.AdminRole;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** A routed API request with typed access to its parameters. Invalid values yield a 400. Not thread-safe. */
+public final class ApiRequest {
+
+    private final Map<String, String> path;
+    private final Map<String, String> query;
+    private final Map<String, String> headers;
+    private final byte[] body;
+    private final AdminLogin login;
+    private final String peer;
+    private final Supplier<List<String>> virtualHosts;
+    private final long deadlineNanos;
+    private ObjectNode json;
+
+    /**
+     * @param query the first value of each parameter
+     * @param headers keyed by lower-case name
+     */
+    public ApiRequest(
+            Map<String, String> path, Map<String, String> query, Map<String, String> headers, byte[] body,
+            AdminLogin login, String peer, Supplier<List<String>> virtualHosts, Duration timeout) {
+        this.path = path;
+        this.query = query;
+        this.headers = headers;
+        this.body = body;
+        this.login = login;
+        this.peer = peer;
+        this.virtualHosts = virtualHosts;
+        this.deadlineNanos = System.nanoTime() + timeout.toNanos();
+    }
+
+    /** Returns a request whose body is a part of this one's, for reading its fields. */
+    public ApiRequest withBody(ObjectNode part) {
+        ApiRequest other = new ApiRequest(path, query, headers, body, login, peer, virtualHosts, Duration.ZERO);
+        other.json = part;
+        return other;
+    }
+
+    /** Returns null if the route requires no authentication. */
+    public AdminLogin login() {
+        return login;
+    }
+
+    public AdminCaller actor() {
+        return new AdminCaller(login.user(), peer);
+    }
+
+    /** Returns a decoded path parameter. */
+    public String path(String name) {
+        String value = path.get(name);
+        if (value == null) {
+            throw new IllegalArgumentException("route has no path parameter " + name);
+        }
+        return value;
+    }
+
+    /** Returns the path's virtual host after checking access. Only administrators can tell missing from forbidden. */
+    public String virtualHost() {
+        String name = path("vhost");
+        if (!login.user().canAccess(name)) {
+            if (login.hasRole(AdminRole.ADMINISTRATOR) && !virtualHosts.get().contains(name)) {
+                throw ApiException.notFound("no vhost '" + name + "'");
+            }
+            String user = login.user().name();
+            throw ApiException.forbidden("user '" + user + "' has no access to vhost '" + name
+                    + "'; an administrator can"
+                    + " run 'sluicemq user grant " + user + " --vhost " + name + "', adding --configure, --write or"
+                    + " --read for more than monitoring");
+        }
+        return name;
+    }
+
+    /** Like {@link #virtualHost}, for settings that an administrator manages without permissions in it. */
+    public String administeredVirtualHost() {
+        String name = login.hasRole(AdminRole.ADMINISTRATOR) ? path("vhost") : virtualHost();
+        if (!virtualHosts.get().contains(name)) {
+            throw ApiException.notFound("no vhost '" + name + "'");
+        }
+        return name;
+    }
+
+    /** All virtual hosts for an administrator, otherwise those that the user may use. */
+    public List<String> administeredVirtualHosts() {
+        return login.hasRole(AdminRole.ADMINISTRATOR) ? virtualHosts.get() : visible(virtualHosts.get());
+    }
+
+    /** Returns a query parameter; null if absent or empty. */
+    public String query(String name) {
+        String value = query.get(name);
+        return value == null || value.isEmpty() ? null : value;
+    }
+
+    public boolean flag(String name) {
+        String value = query(name);
+        if (value == null || value.equals("false")) {
+            return false;
+        }
+        if (value.equals("true")) {
+            return true;
+        }
+        throw ApiException.badRequest(name + " is '" + value + "': expected true or false");
+    }
+
+    /** Returns an integer query parameter within inclusive bounds. */
+    public int number(String name, int min, int max, int fallback) {
+        String value = query(name);
+        if (value == null) {
+            return fallback;
+        }
+        try {
+            int number = Integer.parseInt(value);
+            if (number >= min && number <= max) {
+                return number;
+            }
+        } catch (NumberFormatException e) {
+            throw ApiException.badRequest(name + " is '" + value + "': expected a number from " + min + " to " + max);
+        }
+        throw ApiException.badRequest(name + " is " + value + ": expected a number from " + min + " to " + max);
+    }
+
+    /** Returns null if the header is absent. */
+    public String header(String name) {
+        return headers.get(name.toLowerCase(java.util.Locale.ROOT));
+    }
+
+    public byte[] body() {
+        return body;
+    }
+
+    /** Returns the parsed body; an empty object if there is none. */
+    public ObjectNode json() {
+        if (json == null) {
+            json = ApiJson.readRequest(body);
+        }
+        return json;
+    }
+
+    /** Returns an optional string field of the body. */
+    public String text(String name, String fallback) {
+        JsonNode value = json().path(name);
+        if (value.isMissingNode() || value.isNull()) {
+            return fallback;
+        }
+        if (!value.isString()) {
+            throw ApiException.badRequest(name + " is " + value + ": expected a string");
+        }
+        return value.asString();
+    }
+
+    /** Returns a required string field of the body. */
+    public String text(String name) {
+        String value = text(name, null);
+        if (value == null) {
+            throw ApiException.badRequest(name + " is missing from the request body");
+        }
+        return value;
+    }
+
+    /** Returns a boolean field of the body. Accepts strings, which some tools send. */
+    public boolean flag(String name, boolean fallback) {
+        JsonNode value = json().path(name);
+        if (value.isMissingNode() || value.isNull()) {
+            return fallback;
+        }
+        if (value.isBoolean()) {
+            return value.asBoolean();
+        }
+        if (value.isString() && (value.asString().equals("true") || value.asString().equals("false"))) {
+            return value.asString().equals("true");
+        }
+        throw ApiException.badRequest(name + " is " + value + ": expected true or false");
+    }
+
+    /** Returns an integer field of the body within inclusive bounds. Accepts strings, which some tools send. */
+    public long bodyNumber(String name, long min, long max, long fallback) {
+        JsonNode value = json().path(name);
+        if (value.isMissingNode() || value.isNull()) {
+            return fallback;
+        }
+        long number = min - 1;
+        if (value.isIntegralNumber() && value.canConvertToLong()) {
+            number = value.asLong();
+        } else if (value.isString() && value.asString().matches("-?\\d{1,18}")) {
+            number = Long.parseLong(value.asString());
+        }
+        if (number < min || number > max) {
+            throw ApiException.badRequest(name + " is " + value + ": expected a number from " + min + " to " + max);
+        }
+        return number;
+    }
+
+    /** Returns an object field of the body as an argument table; empty if absent. */
+    public Map<String, Object> arguments(String name) {
+        JsonNode value = json().path(name);
+        if (value.isMissingNode() || value.isNull() || value.isArray() && value.isEmpty()) {
+            return Map.of();
+        }
+        if (!value.isObject()) {
+            throw ApiException.badRequest(name + " is " + value + ": expected an object");
+        }
+        return ApiJson.plainMap(value);
+    }
+
+    /** Waits for a permit, or fails with a 503 while half of the time remains for the operation itself. */
+    public void acquire(Semaphore permits, String busyReason) {
+        try {
+            if (!permits.tryAcquire((deadlineNanos - System.nanoTime()) / 2, TimeUnit.NANOSECONDS)) {
+                throw ApiException.busy(busyReason);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new ApiException(503, "unavailable", "the server is shutting down");
+        }
+    }
+
+    /** Waits for a broker operation. At the request deadline, cancels it and fails with a 503. */
+    public <T> T await(CompletableFuture<T> future) {
+        try {
+            return future.get(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS);
+        } catch (InterruptedException e) {
+            future.cancel(false);
+            Thread.currentThread().interrupt();
+            throw new ApiException(503, "unavailable", "the server is shutting down");
+        } catch (TimeoutException e) {
+            future.cancel(false);
+            throw new ApiException(503, "timeout", "timeout waiting for the broker; the operation was cancelled");
+        } catch (ExecutionException e) {
+            throw cause(e.getCause());
+        }
+    }
+
+    private static RuntimeException cause(Throwable failure) {
+        return switch (failure) {
+            case OperationRejectedException refused -> ApiException.of(refused.error());
+            case CompletionException e when e.getCause() != null -> cause(e.getCause());
+            case RuntimeException e -> e;
+            default -> new IllegalStateException("internal error in a broker operation", failure);
+        };
+    }
+
+    /** The virtual hosts of {@code all} that the user may use. */
+    public List<String> visible(List<String> all) {
+        return all.stream().filter(login.user()::canAccess).toList();
+    }
+
+    /** Returns whether the user may see data that spans all virtual hosts. */
+    public boolean seesWholeBroker() {
+        return login.hasRole(AdminRole.ADMINISTRATOR) || virtualHosts.get().stream().allMatch(login.user()::canAccess);
+    }
+}

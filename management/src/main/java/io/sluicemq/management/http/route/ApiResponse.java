@@ -1,0 +1,79 @@
+package io.sluicemq.management.http.route;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import tools.jackson.databind.JsonNode;
+
+/**
+ * An HTTP response. The body is not copied and must not be modified.
+ *
+ * @param contentType null if there is no body
+ * @param headers added to the default headers, replacing any with the same name
+ * @param stream if not null, writes the body in place of {@code bytes}; must be called exactly once
+ */
+public record ApiResponse(
+        int status, String contentType, byte[] bytes, Map<String, String> headers, BodyWriter stream) {
+
+    /** Encodes a large body as the client reads it. */
+    public interface BodyWriter {
+        void writeTo(OutputStream out) throws IOException;
+    }
+
+    private static final byte[] EMPTY = {};
+
+    public static final String JSON = "application/json";
+
+    public ApiResponse(int status, String contentType, byte[] body, Map<String, String> headers) {
+        this(status, contentType, body, headers, null);
+    }
+
+    public static ApiResponse streamedJson(BodyWriter stream) {
+        return new ApiResponse(200, JSON, EMPTY, Map.of(), stream);
+    }
+
+    public static ApiResponse of(JsonNode json) {
+        return of(200, json);
+    }
+
+    public static ApiResponse of(int status, JsonNode json) {
+        return new ApiResponse(status, JSON, ApiJson.bytes(json), Map.of());
+    }
+
+    public static ApiResponse of(String contentType, byte[] body) {
+        return new ApiResponse(200, contentType, body, Map.of());
+    }
+
+    /** Returns a response without a body. */
+    public static ApiResponse of(int status) {
+        return new ApiResponse(status, null, EMPTY, Map.of());
+    }
+
+    /** Returns the standard error body, {@code {"error": …, "reason": …}}. */
+    public static ApiResponse error(int status, String error, String reason) {
+        return of(status, ApiJson.object().put("error", error).put("reason", reason));
+    }
+
+    public ApiResponse withHeader(String name, String value) {
+        Map<String, String> more = new LinkedHashMap<>(headers);
+        more.put(name, value);
+        return new ApiResponse(status, contentType, bytes, Map.copyOf(more), stream);
+    }
+
+    /** Returns the whole body, consuming {@link #stream} if there is one. */
+    public byte[] body() {
+        if (stream == null) {
+            return bytes;
+        }
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        try {
+            stream.writeTo(out);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return out.toByteArray();
+    }
+}

@@ -1,0 +1,61 @@
+package io.sluicemq.management.http.route;
+
+import java.util.ArrayList;
+import java.util.List;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** The {@code columns} query parameter: the fields to return, as dot-separated paths. Immutable. */
+public final class ColumnSelection {
+
+    private static final int MAX_COLUMNS = 100;
+
+    /** Empty selects all fields. */
+    private final List<String[]> paths;
+
+    private ColumnSelection(List<String[]> paths) {
+        this.paths = paths;
+    }
+
+    public static ColumnSelection of(ApiRequest call) {
+        String text = call.query("columns");
+        List<String[]> paths = new ArrayList<>();
+        if (text != null) {
+            for (String each : text.split(",", MAX_COLUMNS + 1)) {
+                if (!each.isBlank()) {
+                    paths.add(each.strip().split("\\.", 8));
+                }
+            }
+            if (paths.size() > MAX_COLUMNS) {
+                throw ApiException.badRequest("columns has more than " + MAX_COLUMNS + " names");
+            }
+        }
+        return new ColumnSelection(paths);
+    }
+
+    /** Ignores columns that the row does not have. */
+    ObjectNode project(ObjectNode row) {
+        if (paths.isEmpty()) {
+            return row;
+        }
+        ObjectNode result = ApiJson.object();
+        for (String[] names : paths) {
+            copy(row, result, names, 0);
+        }
+        return result;
+    }
+
+    private static void copy(ObjectNode from, ObjectNode to, String[] names, int at) {
+        JsonNode value = from.get(names[at]);
+        if (value == null) {
+            return;
+        }
+        if (at == names.length - 1) {
+            to.set(names[at], value);
+        } else if (value instanceof ObjectNode inner) {
+            ObjectNode into = to.get(names[at]) instanceof ObjectNode existing ? existing : ApiJson.object();
+            to.set(names[at], into);
+            copy(inner, into, names, at + 1);
+        }
+    }
+}

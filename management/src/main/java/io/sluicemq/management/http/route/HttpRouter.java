@@ -1,0 +1,169 @@
+package io.sluicemq.management.http.route;
+
+import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeSet;
+
+/** Matches requests to routes. Paths are split before decoding, so names may contain slashes. Immutable. */
+public final class HttpRouter {
+
+    private final List<HttpRoute> routes;
+    private final Map<Integer, List<Pattern>> byLength = new HashMap<>();
+    private final List<Pattern> wildcards = new ArrayList<>();
+
+    private record Pattern(HttpRoute route, List<String> segments) {}
+
+    /** A matched route and its path parameters. */
+    public record Match(HttpRoute route, Map<String, String> path) {}
+
+    /** @throws IllegalArgumentException if two routes have the same method and path */
+    public HttpRouter(List<HttpRoute> routes) {
+        this.routes = List.copyOf(routes);
+        TreeSet<String> seen = new TreeSet<>();
+        for (HttpRoute route : routes) {
+            if (!seen.add(route.method() + " " + route.path().replaceAll("\\{[^}]*}", "{}"))) {
+                throw new IllegalArgumentException("duplicate route " + route.method() + " " + route.path());
+            }
+            List<String> segments = route.segments();
+            Pattern pattern = new Pattern(route, segments);
+            if (segments.getLast().endsWith("*}")) {
+                wildcards.add(pattern);
+            } else {
+                byLength.computeIfAbsent(segments.size(), size -> new ArrayList<>()).add(pattern);
+            }
+        }
+    }
+
+    public List<HttpRoute> routes() {
+        return routes;
+    }
+
+    /** @throws ApiException 404 if no path matches, or 400 if the path is malformed */
+    public Match find(String method, String rawPath) {
+        List<String> segments = segments(rawPath);
+        Match best = null;
+        int bestLiteral = -1;
+        TreeSet<String> others = new TreeSet<>();
+        String wanted = method.equals("HEAD") ? "GET" : method;
+        for (Pattern pattern : candidates(segments)) {
+            Map<String, String> path = match(pattern, segments);
+            if (path == null) {
+                continue;
+            }
+            if (!pattern.route().method().equals(wanted)) {
+                others.add(pattern.route().method());
+                continue;
+            }
+            int literal = literal(pattern);
+            if (literal > bestLiteral) {
+                best = new Match(pattern.route(), path);
+                bestLiteral = literal;
+            }
+        }
+        if (best != null) {
+            return best;
+        }
+        if (!others.isEmpty()) {
+            throw new MethodNotAllowedException(String.join(", ", others));
+        }
+        throw ApiException.notFound("no resource at this path");
+    }
+
+    /** Thrown when the path exists but does not support the request method. */
+    public static final class MethodNotAllowedException extends RuntimeException {
+
+        private static final long serialVersionUID = 1L;
+
+        private final String allowed;
+
+        MethodNotAllowedException(String allowed) {
+            super(null, null, false, false);
+            this.allowed = allowed;
+        }
+
+        public ApiResponse toResponse() {
+            return ApiResponse.error(405, "method_not_allowed", "expected one of " + allowed).withHeader("Allow",
+                    allowed);
+        }
+    }
+
+    private List<Pattern> candidates(List<String> segments) {
+        List<Pattern> all = new ArrayList<>(byLength.getOrDefault(segments.size(), List.of()));
+        all.addAll(wildcards);
+        return all;
+    }
+
+    private static int literal(Pattern pattern) {
+        int literal = 0;
+        for (String segment : pattern.segments()) {
+            literal = literal * 2 + (segment.startsWith("{") ? 0 : 1);
+        }
+        return literal;
+    }
+
+    private static Map<String, String> match(Pattern pattern, List<String> segments) {
+        Map<String, String> path = new HashMap<>();
+        List<String> expected = pattern.segments();
+        for (int i = 0; i < expected.size(); i++) {
+            String each = expected.get(i);
+            if (each.endsWith("*}")) {
+                path.put(each.substring(1, each.length() - 2), String.join("/", segments.subList(
+                        Math.min(i, segments.size()), segments.size())));
+                return segments.size() >= i ? path : null;
+            }
+            if (i >= segments.size()) {
+                return null;
+            }
+            if (each.startsWith("{")) {
+                path.put(each.substring(1, each.length() - 1), segments.get(i));
+            } else if (!each.equals(segments.get(i))) {
+                return null;
+            }
+        }
+        return path;
+    }
+
+    /** Splits and decodes a path, ignoring a trailing slash. */
+    private static List<String> segments(String rawPath) {
+        String path = rawPath.startsWith("/") ? rawPath.substring(1) : rawPath;
+        if (path.endsWith("/")) {
+            path = path.substring(0, path.length() - 1);
+        }
+        List<String> segments = new ArrayList<>();
+        for (String each : path.split("/", -1)) {
+            segments.add(decoded(each));
+        }
+        return segments;
+    }
+
+    private static String decoded(String segment) {
+        if (segment.indexOf('%') < 0) {
+            return segment;
+        }
+        ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+        for (int i = 0; i < segment.length(); i++) {
+            char c = segment.charAt(i);
+            if (c == '%') {
+                if (i + 2 >= segment.length() || Character.digit(segment.charAt(i + 1), 16) < 0
+                        || Character.digit(segment.charAt(i + 2), 16) < 0) {
+                    throw ApiException.badRequest("invalid percent-encoding in the path");
+                }
+                bytes.write(Integer.parseInt(segment.substring(i + 1, i + 3), 16));
+                i += 2;
+            } else {
+                bytes.writeBytes(String.valueOf(c).getBytes(StandardCharsets.UTF_8));
+            }
+        }
+        try {
+            return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes.toByteArray())).toString();
+        } catch (CharacterCodingException e) {
+            throw ApiException.badRequest("the path is not UTF-8");
+        }
+    }
+}

@@ -1,0 +1,70 @@
+package io.sluicemq.management.http.snapshot;
+
+import io.sluicemq.management.http.route.ApiRequest;
+import java.lang.ref.SoftReference;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+/**
+ * Caches one expensive result and coalesces concurrent loads, so ten open consoles cost the same as one. Thread-safe.
+ *
+ * <p>Invariant: at most one load is in flight. A result is reused for ten times its load time, at least one second.
+ *
+ * @param <T> an immutable result, softly referenced
+ */
+final class SingleFlightCache<T> {
+
+    private static final long MIN_TTL_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final int TTL_LOAD_TIME_FACTOR = 10;
+
+    private final LongSupplier clock;
+    private SoftReference<T> last = new SoftReference<>(null);
+    private long expiryNanos;
+    /** Null if no load is in flight. */
+    private CompletableFuture<T> running;
+
+    /** @param clock in nanoseconds */
+    SingleFlightCache(LongSupplier clock) {
+        this.clock = clock;
+    }
+
+    /** Returns the cached value, joins a running load until the request deadline, or loads on the calling thread. */
+    T get(ApiRequest call, Supplier<T> loader) {
+        CompletableFuture<T> future = new CompletableFuture<>();
+        CompletableFuture<T> inFlight;
+        synchronized (this) {
+            T found = last.get();
+            if (found != null && expiryNanos - clock.getAsLong() > 0) {
+                return found;
+            }
+            inFlight = running;
+            if (inFlight == null) {
+                running = future;
+            }
+        }
+        return inFlight == null ? load(future, loader) : call.await(inFlight.copy());
+    }
+
+    private T load(CompletableFuture<T> future, Supplier<T> loader) {
+        long start = clock.getAsLong();
+        try {
+            T found = loader.get();
+            synchronized (this) {
+                long now = clock.getAsLong();
+                last = new SoftReference<>(found);
+                expiryNanos = now + Math.max(MIN_TTL_NANOS, TTL_LOAD_TIME_FACTOR * (now - start));
+                running = null;
+            }
+            future.complete(found);
+            return found;
+        } catch (RuntimeException | Error e) {
+            synchronized (this) {
+                running = null;
+            }
+            future.completeExceptionally(e);
+            throw e;
+        }
+    }
+}

@@ -1,0 +1,47 @@
+package io.sluicemq.management.http.snapshot;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.management.http.route.ApiRequest;
+import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+
+class BrokerSnapshotCacheTest {
+
+    private final List<String> hosts = new ArrayList<>(List.of("/", "shop"));
+    private final List<Object> scannedHosts = new ArrayList<>();
+    private final ApiRequest call =
+            new ApiRequest(Map.of(), Map.of(), Map.of(), new byte[0], null, "", () -> hosts, Duration.ofSeconds(20));
+
+    private final BrokerAdmin largeBroker = (BrokerAdmin) Proxy.newProxyInstance(
+            getClass().getClassLoader(), new Class<?>[] {BrokerAdmin.class},
+            (_, method, arguments) -> switch (method.getName()) {
+                case "virtualHosts" -> hosts;
+                case "queueCount" -> BrokerSnapshotCache.CACHE_THRESHOLD + 1;
+                case "queues" -> {
+                    scannedHosts.add(arguments[0]);
+                    yield List.of();
+                }
+                case "consumers", "connections" -> CompletableFuture.completedFuture(List.of());
+                default -> throw new AssertionError("unexpected call: " + method);
+            });
+
+    @Test
+    void shouldDiscardTheTotalsOfADeletedVirtualHost() {
+        BrokerSnapshotCache cache = new BrokerSnapshotCache(largeBroker);
+        cache.totals(call, List.of("shop"));
+
+        hosts.remove("shop");
+        cache.totals(call, List.of("/"));
+        hosts.add("shop");
+        cache.totals(call, List.of("shop"));
+
+        assertThat(scannedHosts).containsExactly("shop", "/", "shop");
+    }
+}
