@@ -374,8 +374,6 @@ public enum LogEvent {
     CHECK_FAILED(9002, Level.ERROR,
             "A slow-consumer check failed and will be retried. At most three lines per 30 s per event loop.",
             "Report a bug with the stack trace."),
-    COMMAND_FAILED(9003, Level.ERROR, "An admin command failed unexpectedly. At most one line per 10 s.",
-            "Report a bug with the stack trace."),
     REQUEST_FAILED(9004, Level.ERROR,
             "An HTTP request failed with status 500. At most ten lines per 10 s.",
             "Report a bug with the stack trace."),

@@ -104,6 +104,36 @@ class UserCommandIT {
     }
 
     @Test
+    void shouldKeepWhatAnEditOfARunningBrokerDoesNotName() {
+        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
+            assertThat(user("add", "ann", "--role", "monitor", "--all", "--password-file", secret.toString())).isZero();
+            assertThat(user("add", "ann", "--no-password")).isEqualTo(1);
+            assertThat(user("grant", "ann", "--write", "a..b")).isEqualTo(2);
+            assertThat(user("alter", "ann", "--link")).isZero();
+            assertThat(broker.users().find("ann").orElseThrow().role()).isPresent();
+            assertThat(user("alter", "ann", "--no-role")).isZero();
+
+            assertThat(user("list")).isZero();
+            assertThat(out.toString()).isEqualTo("ann: no role, may run links\n  in /: configure #, write #, read #\n");
+            assertThat(broker.users().login("ann", "correct horse".getBytes(UTF_8), new Peer("192.0.2.7:1", false)))
+                    .succeedsWithin(Duration.ofSeconds(20)).matches(user -> user.isPresent());
+        }
+    }
+
+    @Test
+    void shouldChangeRunningBrokerOnlyThroughItsOwnUsersFile() {
+        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
+            Path other = dir.resolve("users.yaml");
+            assertThat(user("add", "other", "--no-password", "--users-file", other.toString())).isZero();
+            assertThat(out.toString()).contains("is unchanged");
+            assertThat(other).content().contains("other");
+
+            assertThat(user("add", "own", "--no-password", "--users-file", data + "/./users.yaml")).isZero();
+            assertThat(broker.users().list()).extracting(UserView::name).containsExactly("own");
+        }
+    }
+
+    @Test
     void shouldReportErrors() throws Exception {
         assertThat(user("list")).isEqualTo(1);
         assertThat(err.toString()).isEqualTo("sluicemq user: users file " + data.resolve("users.yaml")

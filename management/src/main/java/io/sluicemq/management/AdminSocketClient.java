@@ -1,11 +1,10 @@
 package io.sluicemq.management;
 
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
-import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -15,45 +14,68 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.ObjectNode;
 
-/** A blocking client for the {@link AdminSocket} of a local broker. */
+/** A blocking HTTP client for the {@link AdminSocket}, because the JDK's client cannot use Unix domain sockets. */
 public final class AdminSocketClient {
 
+    /** Longer than the broker's own timeouts, whose errors are more specific. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(40);
+
+    private static final Pattern HEAD = Pattern.compile("HTTP/1\\.[01] (\\d{3}) .*?\r\n\r\n", Pattern.DOTALL);
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
     private AdminSocketClient() {}
 
-    /**
-     * Sends one request and returns the response.
-     *
-     * @param directory the data directory; a relative path stays relative because socket path length is limited
-     * @param timeout the timeout for the whole exchange
-     */
-    public static JsonNode request(Path directory, ObjectNode request, Duration timeout)
-            throws AdminSocketUnreachableException, AdminRequestFailedException {
-        Path file = directory.resolve(AdminSocket.FILE);
-        String line = send(directory, file, JSON.writeValueAsString(request) + "\n", timeout);
-        JsonNode response;
-        try {
-            response = JSON.readTree(line);
-        } catch (JacksonException e) {
-            throw new AdminSocketUnreachableException("incomplete response from admin socket " + file, e);
+    /** @param json the body; an empty object if there is none */
+    public record Response(int status, JsonNode json) {
+
+        public boolean isSuccess() {
+            return status < 300;
         }
-        if (response.hasNonNull("error")) {
-            throw new AdminRequestFailedException(response.get("error").asString());
+
+        /** Returns the explanation of an error. */
+        public String reason() {
+            return json.path("reason").asString(json.path("error").asString("HTTP " + status));
         }
-        if (!response.hasNonNull("answer")) {
-            throw new AdminSocketUnreachableException("incomplete response from admin socket " + file, null);
-        }
-        return response.get("answer");
     }
 
-    private static String send(Path directory, Path file, String request, Duration timeout)
+    /**
+     * Sends one request, and returns the response whatever its status.
+     *
+     * @param directory the data directory; a relative path stays relative because socket path length is limited
+     * @param target the percent-encoded path and query
+     * @param body null if there is none
+     */
+    public static Response request(Path directory, String method, String target, JsonNode body)
             throws AdminSocketUnreachableException {
+        Path file = directory.resolve(AdminSocket.FILE);
+        String content = body == null ? "" : JSON.writeValueAsString(body);
+        // With HTTP/1.0, the response is never chunked and ends with the connection.
+        String response = send(directory, file, method + " " + target + " HTTP/1.0\r\n"
+                + "Host: localhost\r\n"
+                + "Content-Type: application/json\r\n"
+                + "Content-Length: " + content.getBytes(StandardCharsets.UTF_8).length + "\r\n\r\n"
+                + content);
+        String incomplete = "incomplete response from admin socket " + file;
+        Matcher head = HEAD.matcher(response);
+        if (!head.lookingAt()) {
+            throw new AdminSocketUnreachableException(incomplete, null);
+        }
+        int status = Integer.parseInt(head.group(1));
+        try {
+            boolean empty = status != 200 && head.end() == response.length();
+            return new Response(status, JSON.readValue(empty ? "{}" : response.substring(head.end()), JsonNode.class));
+        } catch (JacksonException e) {
+            throw new AdminSocketUnreachableException(incomplete, e);
+        }
+    }
+
+    private static String send(Path directory, Path file, String request) throws AdminSocketUnreachableException {
         if (!Files.isDirectory(directory)) {
             throw new AdminSocketUnreachableException("data directory " + directory + " not found; set it with --data",
                     null);
@@ -71,10 +93,10 @@ public final class AdminSocketClient {
                     response.completeExceptionally(e);
                 }
             });
-            return response.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+            return response.get(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
             throw new AdminSocketUnreachableException(
-                    "admin socket response timeout after " + timeout.toSeconds() + " s on " + file, e);
+                    "admin socket response timeout after " + TIMEOUT.toSeconds() + " s on " + file, e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new AdminSocketUnreachableException("interrupted while waiting for the broker's response", e);
@@ -104,31 +126,7 @@ public final class AdminSocketClient {
 
     private static String exchange(SocketChannel channel, Path file, String request) throws IOException {
         channel.connect(UnixDomainSocketAddress.of(file));
-        ByteBuffer out = ByteBuffer.wrap(request.getBytes(StandardCharsets.UTF_8));
-        IOException failure = null;
-        try {
-            while (out.hasRemaining()) {
-                channel.write(out);
-            }
-        } catch (IOException e) {
-            failure = e; // the broker may have sent an error and closed; prefer that error
-        }
-        ByteArrayOutputStream response = new ByteArrayOutputStream();
-        ByteBuffer in = ByteBuffer.allocate(16 << 10);
-        try {
-            while (!endsLine(in) && channel.read(in.clear()) >= 0) {
-                response.write(in.array(), 0, in.position());
-            }
-        } catch (IOException e) {
-            failure = failure == null ? e : failure;
-        }
-        if (response.size() == 0 && failure != null) {
-            throw failure;
-        }
-        return response.toString(StandardCharsets.UTF_8);
-    }
-
-    private static boolean endsLine(ByteBuffer in) {
-        return in.position() > 0 && in.get(in.position() - 1) == '\n';
+        Channels.newOutputStream(channel).write(request.getBytes(StandardCharsets.UTF_8));
+        return new String(Channels.newInputStream(channel).readAllBytes(), StandardCharsets.UTF_8);
     }
 }

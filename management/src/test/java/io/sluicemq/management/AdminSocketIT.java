@@ -4,10 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.management.http.HttpApi;
+import io.sluicemq.management.http.HttpOptions;
+import io.sluicemq.management.http.route.ApiResponse;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
@@ -18,25 +22,29 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.ObjectNode;
 
 class AdminSocketIT {
 
     private static final JsonMapper JSON = JsonMapper.builder().build();
+    private static final String GET = "GET / HTTP/1.0\r\nHost: localhost\r\n\r\n";
     private static final Duration LONG = Duration.ofSeconds(20);
-    private static final Duration SHORT = Duration.ofMillis(50);
+    private static final HttpOptions SHORT_TIMEOUTS =
+            HttpOptions.of("localhost", 0).withTimeouts(Duration.ofMillis(50), Duration.ofMillis(50));
 
     /** The system temporary directory keeps the socket path short. */
     @TempDir
     Path directory;
 
     @Test
-    void shouldServeOneRequestPerConnection() throws Exception {
-        try (AdminSocket socket = AdminSocket.open(directory, AdminSocketIT::echo)) {
+    void shouldServeRequestsAndRemoveItsFile() throws Exception {
+        try (AdminSocket socket = AdminSocket.open(directory, () -> AdminSocketIT::echo)) {
             assertThat(request("ä line")).isEqualTo("ä line");
             assertThat(request("x".repeat(50_000))).hasSize(50_000);
             assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(socket.file())))
@@ -50,46 +58,57 @@ class AdminSocketIT {
     }
 
     @Test
-    void shouldCompleteRequestsAsynchronouslyInAnyOrder() throws Exception {
-        CompletableFuture<ObjectNode> slow = new CompletableFuture<>();
-        AdminSocket.Handler commands =
-                request -> request.path("text").asString().equals("slow") ? slow : echo(request);
-        try (AdminSocket socket = AdminSocket.open(directory, commands)) {
-            CompletableFuture<String> first = new CompletableFuture<>();
-            Thread.ofVirtual().start(() -> {
-                try {
-                    first.complete(request("slow"));
-                } catch (AdminSocketUnreachableException | AdminRequestFailedException e) {
-                    first.completeExceptionally(e);
-                }
-            });
+    void shouldStartHttpServerOnlyForItsFirstClient() throws Exception {
+        AtomicInteger starts = new AtomicInteger();
+        Supplier<HttpApi.Responder> api = () -> {
+            starts.incrementAndGet();
+            return request -> ApiResponse.of(JSON.createObjectNode().put("text", request.peer().address()));
+        };
+        AdminSocket.open(directory, api).close();
+        assertThat(starts).hasValue(0);
+
+        try (AdminSocket _ = AdminSocket.open(directory, api)) {
+            assertThat(List.of(request("a"), request("b"))).containsOnly("admin socket");
+        }
+        assertThat(starts).hasValue(1);
+    }
+
+    @Test
+    void shouldCompleteRequestsInAnyOrder() throws Exception {
+        CompletableFuture<Void> arrived = new CompletableFuture<>();
+        CompletableFuture<ApiResponse> slow = new CompletableFuture<>();
+        try (AdminSocket _ = AdminSocket.open(directory,
+                () -> request -> arrived.complete(null) ? slow.join() : echo(request))) {
+            FutureTask<String> first = new FutureTask<>(() -> request("slow"));
+            Thread.startVirtualThread(first);
+            assertThat(arrived).succeedsWithin(LONG);
             assertThat(request("quick")).isEqualTo("quick");
             assertThat(first).isNotDone();
 
-            slow.complete(JSON.createObjectNode().put("text", "at last"));
+            slow.complete(ApiResponse.of(JSON.createObjectNode().put("text", "at last")));
 
             assertThat(first.get()).isEqualTo("at last");
-            assertThat(socket.file()).exists();
         }
     }
 
     @Test
     void shouldReportErrorsAndKeepServing() throws Exception {
-        AdminSocket.Handler commands = request -> switch (request.path("text").asString()) {
-            case "late" -> CompletableFuture.failedFuture(new IllegalStateException("it broke"));
-            case "wrong" -> throw new IllegalArgumentException("no such thing");
+        HttpApi.Responder api = request -> switch (request.rawPath()) {
+            case "/wrong" -> ApiResponse.error(404, "not_found", "no such thing");
+            case "/empty" -> ApiResponse.of(204);
+            case "/truncated" -> ApiResponse.of(ApiResponse.JSON, "[1,".getBytes(StandardCharsets.UTF_8));
             default -> echo(request);
         };
-        try (AdminSocket socket = AdminSocket.open(directory, commands)) {
-            assertThatThrownBy(() -> request("late")).isInstanceOf(AdminRequestFailedException.class)
-                    .hasMessage("it broke");
-            assertThatThrownBy(() -> request("wrong")).isInstanceOf(AdminRequestFailedException.class)
-                    .hasMessage("no such thing");
-            assertThat(raw(socket, "nonsense\n")).startsWith("{\"error\":\"the request is not JSON: ");
-            assertThat(raw(socket, "[1]\n"))
-                    .isEqualTo("{\"error\":\"the request is not a JSON object: expected {\\\"command\\\": …}\"}\n");
-            assertThat(raw(socket, "x".repeat(AdminSocket.MAX_REQUEST_BYTES)))
-                    .isEqualTo("{\"error\":\"the request is longer than 65536 bytes\"}\n");
+        try (AdminSocket socket = AdminSocket.open(directory, () -> api)) {
+            AdminSocketClient.Response wrong = AdminSocketClient.request(directory, "GET", "/wrong", null);
+            assertThat(wrong.isSuccess()).isFalse();
+            assertThat(wrong.reason()).isEqualTo("no such thing");
+            assertThat(AdminSocketClient.request(directory, "PUT", "/empty", null).isSuccess()).isTrue();
+            assertThatThrownBy(() -> AdminSocketClient.request(directory, "GET", "/truncated", null))
+                    .hasMessage("incomplete response from admin socket " + socket.file());
+            assertThat(raw(socket, "non sense HTTP/1.0\r\n\r\n")).contains(" 400 ", "\"error\":\"bad_request\"");
+            assertThat(AdminSocketClient.request(directory, "PUT", "/", JSON.stringNode("x".repeat(8 << 20))).reason())
+                    .isEqualTo("request body exceeds 8388608 bytes");
             assertThat(request("fine")).isEqualTo("fine");
         }
     }
@@ -107,7 +126,7 @@ class AdminSocketIT {
                 .isInstanceOf(AdminSocketUnreachableException.class)
                 .hasMessage("no broker is running on " + directory + ": connection refused at " + file);
 
-        try (AdminSocket socket = AdminSocket.open(directory, AdminSocketIT::echo)) {
+        try (AdminSocket socket = AdminSocket.open(directory, () -> AdminSocketIT::echo)) {
             assertThat(request("here")).isEqualTo("here");
             assertThat(names()).containsExactly("admin.sock");
             assertThat(socket.file()).isEqualTo(file);
@@ -115,22 +134,18 @@ class AdminSocketIT {
     }
 
     @Test
-    void shouldTimeOutRequestsAndResponses() throws Exception {
-        AdminSocket.Handler never = request -> new CompletableFuture<>();
-        try (AdminSocket socket = AdminSocket.open(directory, SHORT, never)) {
-            assertThat(raw(socket, "{\"command\"")).isEqualTo("{\"error\":\"timeout waiting for the request\"}\n");
-            assertThatThrownBy(() -> request("x")).isInstanceOf(AdminRequestFailedException.class)
-                    .hasMessage("timeout waiting for the command to complete");
+    void shouldDisconnectClientThatSendsNoRequest() throws Exception {
+        try (AdminSocket socket = AdminSocket.open(directory, SHORT_TIMEOUTS, () -> AdminSocketIT::echo)) {
+            assertThat(raw(socket, "")).isEmpty();
         }
     }
 
     @Test
-    void shouldDisconnectPeerThatDoesNotRead() throws Exception {
-        AdminSocket.Handler large = request -> CompletableFuture.completedFuture(
-                JSON.createObjectNode().put("text", "x".repeat(8 << 20)));
-        try (AdminSocket socket = AdminSocket.open(directory, SHORT, large);
+    void shouldDisconnectClientThatDoesNotRead() throws Exception {
+        ApiResponse large = ApiResponse.of(ApiResponse.JSON, new byte[8 << 20]);
+        try (AdminSocket socket = AdminSocket.open(directory, SHORT_TIMEOUTS, () -> _ -> large);
                 SocketChannel stalled = connect(socket)) {
-            stalled.write(ByteBuffer.wrap("{}\n".getBytes(StandardCharsets.UTF_8)));
+            stalled.write(ByteBuffer.wrap(GET.getBytes(StandardCharsets.UTF_8)));
 
             // The server closes the connection with most of the response unsent.
             assertThatThrownBy(() -> await().atMost(LONG).until(() -> stalled.write(ByteBuffer.allocate(1)) < 0))
@@ -141,17 +156,26 @@ class AdminSocketIT {
     @Test
     void shouldLimitConnections() throws Exception {
         List<SocketChannel> idle = new ArrayList<>();
-        try (AdminSocket socket = AdminSocket.open(directory, AdminSocketIT::echo)) {
+        try (AdminSocket socket = AdminSocket.open(directory, () -> AdminSocketIT::echo)) {
             for (int i = 0; i < 16; i++) {
                 idle.add(connect(socket));
             }
-            assertThatThrownBy(() -> request("one more"))
-                    .hasMessage("admin socket connection limit of 16 reached; try again");
+            // A further connection is served only after one of the sixteen has ended.
+            SocketChannel waiting = connect(socket);
+            idle.add(waiting);
+            waiting.write(ByteBuffer.wrap(GET.getBytes(StandardCharsets.UTF_8)));
+            for (SocketChannel each : idle.subList(0, 16)) {
+                each.write(ByteBuffer.wrap("GET / HTTP/1.1\r\nHost: x\r\n\r\n".getBytes(StandardCharsets.UTF_8)));
+                assertThat(each.read(ByteBuffer.allocate(1024))).isPositive();
+            }
+            waiting.configureBlocking(false);
+            assertThat(waiting.read(ByteBuffer.allocate(1))).isZero();
 
             idle.removeFirst().close();
 
-            await().atMost(LONG).ignoreExceptionsInstanceOf(AdminRequestFailedException.class)
-                    .until(() -> request("now"), "now"::equals);
+            waiting.configureBlocking(true);
+            assertThat(Channels.newInputStream(waiting).readAllBytes()).asString(StandardCharsets.UTF_8)
+                    .contains(" 200 ");
         } finally {
             for (SocketChannel channel : idle) {
                 channel.close();
@@ -167,12 +191,12 @@ class AdminSocketIT {
         }
         Path tooDeep = Files.createDirectories(deep);
 
-        assertThatThrownBy(() -> AdminSocket.open(tooDeep, AdminSocketIT::echo))
+        assertThatThrownBy(() -> AdminSocket.open(tooDeep, () -> AdminSocketIT::echo))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("too long");
         assertThat(tooDeep).isEmptyDirectory();
         Files.writeString(tooDeep.resolve(AdminSocket.FILE), "");
-        assertThatThrownBy(() -> AdminSocketClient.request(tooDeep, JSON.createObjectNode(), LONG))
+        assertThatThrownBy(() -> AdminSocketClient.request(tooDeep, "GET", "/", null))
                 .isInstanceOf(AdminSocketUnreachableException.class)
                 .hasMessageContaining("too long")
                 .hasMessageEndingWith("; change to a nearby directory and use a relative path");
@@ -181,19 +205,18 @@ class AdminSocketIT {
     @Test
     void shouldReportMissingDataDirectory() {
         Path missing = directory.resolve("missing");
-        assertThatThrownBy(() -> AdminSocketClient.request(missing, JSON.createObjectNode(), LONG))
+        assertThatThrownBy(() -> AdminSocketClient.request(missing, "GET", "/", null))
                 .isInstanceOf(AdminSocketUnreachableException.class)
                 .hasMessage("data directory " + missing + " not found; set it with --data");
     }
 
-    private static CompletableFuture<ObjectNode> echo(ObjectNode request) {
-        return CompletableFuture.completedFuture(
-                JSON.createObjectNode().put("text", request.path("text").asString()));
+    private static ApiResponse echo(HttpApi.Request request) {
+        return ApiResponse.of(ApiResponse.JSON, request.body().read());
     }
 
-    private String request(String text) throws AdminSocketUnreachableException, AdminRequestFailedException {
-        return AdminSocketClient.request(directory, JSON.createObjectNode().put("text", text), LONG).get("text")
-                .asString();
+    private String request(String text) throws AdminSocketUnreachableException {
+        return AdminSocketClient.request(directory, "POST", "/", JSON.createObjectNode().put("text", text)).json()
+                .get("text").asString();
     }
 
     private static SocketChannel connect(AdminSocket socket) throws IOException {

@@ -75,7 +75,7 @@ final class BrokerRuntime {
 
     private BrokerRuntime(ReloadableConfig.LoadedConfig started) {
         this.started = started;
-        this.management = new ManagementEndpoints(started);
+        this.management = new ManagementEndpoints(this, started);
     }
 
     static BrokerRuntime start(ReloadableConfig.LoadedConfig loaded) {
@@ -186,7 +186,7 @@ final class BrokerRuntime {
         ServerMetricsCollector metrics = new ServerMetricsCollector(this, loops, authenticator);
         LocalServerAdmin server = new LocalServerAdmin(this, authenticator, loops.get(0), operations, metrics);
         management.openHttp(operations, server);
-        management.openAdminSocket(operations, server, this);
+        management.openAdminSocket(operations, server);
     }
 
     private void bindListeners(NettyLoopGroup loops) {

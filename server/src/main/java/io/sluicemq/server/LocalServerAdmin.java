@@ -11,6 +11,8 @@ import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.admin.ServerAdmin.ListenerView;
+import io.sluicemq.api.admin.ServerAdmin.ReloadView;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.api.admin.VirtualHostMetadata;
@@ -30,7 +32,6 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.ConfigTree;
-import io.sluicemq.server.users.UserRegistry;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
@@ -188,22 +189,9 @@ final class LocalServerAdmin implements ServerAdmin {
             }
             return new ReloadView(reload.file().toString(), reload.applied(), reload.needRestart());
         } catch (ConfigException e) {
-            throw invalid(e);
+            throw new IllegalArgumentException(
+                    e.problems().stream().map(ConfigProblem::toString).collect(Collectors.joining("\n")), e);
         }
-    }
-
-    /** Reloads the users file after {@code sluicemq user} has edited it, and returns the number of users. */
-    static int reloadUsers(UserRegistry users) {
-        try {
-            return users.reloadFile("sluicemq user, the admin socket");
-        } catch (ConfigException e) {
-            throw invalid(e);
-        }
-    }
-
-    private static IllegalArgumentException invalid(ConfigException error) {
-        return new IllegalArgumentException(
-                error.problems().stream().map(ConfigProblem::toString).collect(Collectors.joining("\n")), error);
     }
 
     @Override

@@ -6,7 +6,6 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.console.ConsoleHttpRoutes;
-import io.sluicemq.management.http.AdminSocketHandler;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.HttpOptions;
 import io.sluicemq.management.http.HttpServer;
@@ -34,6 +33,7 @@ final class ManagementEndpoints {
     /** An event loop that does not respond within this time is considered stuck. */
     private static final Duration LIVENESS_TIMEOUT = Duration.ofSeconds(5);
 
+    private final BrokerRuntime runtime;
     private final ReloadableConfig.LoadedConfig started;
     /** Null without a data directory. */
     private AdminSocket admin;
@@ -43,10 +43,11 @@ final class ManagementEndpoints {
     private MetricsHttpRoutes metrics;
     /** Null for a single broker. */
     private LeaderForwarder forwarder;
-    /** Created on first use. A leader needs it for forwarded requests even if its own HTTP server is disabled. */
+    /** Created on first use. The admin socket and forwarded requests need it even if HTTP is disabled. */
     private volatile HttpApi api;
 
-    ManagementEndpoints(ReloadableConfig.LoadedConfig started) {
+    ManagementEndpoints(BrokerRuntime runtime, ReloadableConfig.LoadedConfig started) {
+        this.runtime = runtime;
         this.started = started;
     }
 
@@ -61,7 +62,8 @@ final class ManagementEndpoints {
             routes.addAll(probes.routes());
             routes.addAll(new RabbitMqHealthHttpRoutes(operations, server, probes).routes());
             routes.addAll(ConsoleHttpRoutes.routes());
-            api = new HttpApi(operations, server, routes, defaultOptions().responseTimeout(), forwarder);
+            api = new HttpApi(operations, server, routes, new InternalHttpRoutes(runtime).routes(),
+                    defaultOptions().responseTimeout(), forwarder);
         }
         return api;
     }
@@ -82,7 +84,7 @@ final class ManagementEndpoints {
                 .withTls(started.httpTls() == null ? null : toHttpTls(started.httpTls()));
         metrics = new MetricsHttpRoutes(operations, server, config.metrics());
         try {
-            http = HttpServer.open(options, () -> api(operations, server));
+            http = HttpServer.open(options, () -> api(operations, server)::respond);
         } catch (IOException e) {
             throw new StartupException(
                     "cannot listen on " + config.address() + " for HTTP: " + e.getMessage()
@@ -100,18 +102,16 @@ final class ManagementEndpoints {
     }
 
     /** A failure is not fatal: the broker works without the socket. */
-    void openAdminSocket(BrokerAdmin operations, LocalServerAdmin server, BrokerRuntime runtime) {
+    void openAdminSocket(BrokerAdmin operations, LocalServerAdmin server) {
         Path data = started.config().data();
         if (data == null) {
             return;
         }
-        AdminSocket.Handler handler =
-                new AdminSocketHandler(operations, server, () -> LocalServerAdmin.reloadUsers(runtime.users()));
         if (forwarder != null) {
-            handler = forwarder.start(() -> api(operations, server), new SharedSettingsCommands(runtime, handler));
+            forwarder.start(() -> api(operations, server));
         }
         try {
-            admin = AdminSocket.open(data, handler);
+            admin = AdminSocket.open(data, () -> api(operations, server)::respond);
         } catch (IOException e) {
             LogEvent.ADMIN_SOCKET_MISSING.log(LOG,
                     "Cannot open admin socket {}; commands such as 'sluicemq why' are unavailable: {}",

@@ -176,7 +176,7 @@ final class SharedSettings {
         if (runtime.serving().isPresent()) {
             reconfigure(configuration, actor, applied, needRestart);
         } else {
-            SharedSettingsCommands.reconfigureLeader(
+            InternalHttpRoutes.reconfigureLeader(
                     runtime.node().orElseThrow().forwarder(), configuration, actor, applied, needRestart);
         }
     }

@@ -10,7 +10,6 @@ import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.broker.settings.AddressFullPolicy;
-import io.sluicemq.management.AdminRequestFailedException;
 import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.server.config.ConfigException;
@@ -28,9 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.ObjectNode;
 
 /** Reload and runtime changes, through the embedding API and the admin socket. */
 class ConfigReloadIT {
@@ -138,26 +135,26 @@ class ConfigReloadIT {
             assertThatThrownBy(broker::reload)
                     .isInstanceOf(ConfigException.class)
                     .hasMessageStartingWith(file + ":2:28: address-settings[0].match 'a*' has a wildcard inside");
-            JsonNode response = ask("{\"command\": \"reload\"}");
-            assertThat(response.get("problems").get(0).asString())
-                    .startsWith(file + ":2:28: address-settings[0].match");
+            AdminSocketClient.Response response = reloadOnSocket();
+            assertThat(response.status()).isEqualTo(400);
+            assertThat(response.reason()).startsWith(file + ":2:28: address-settings[0].match");
 
             Files.writeString(file, "io-threads: 1\naddress-settings: [{match: b, max-size-messages: 1}]");
-            assertThat(ask("{\"command\": \"reload\"}"))
+            assertThat(reloadOnSocket().json())
                     .isEqualTo(JSON.readTree("{\"file\": \"" + file
                             + "\", \"applied\": [\"address-settings\"], \"needRestart\": []}"));
         }
     }
 
     @Test
-    void shouldRejectReloadWithoutFile() {
+    void shouldRejectReloadWithoutFile() throws Exception {
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(dir.resolve("d")).start()) {
             assertThatThrownBy(broker::reload)
                     .isInstanceOf(IllegalStateException.class)
                     .hasMessage("this broker was started without a configuration file");
-            assertThatThrownBy(() -> ask("{\"command\": \"reload\"}"))
-                    .isInstanceOf(AdminRequestFailedException.class)
-                    .hasMessage("this broker was started without a configuration file");
+            AdminSocketClient.Response response = reloadOnSocket();
+            assertThat(response.status()).isEqualTo(409);
+            assertThat(response.reason()).isEqualTo("this broker was started without a configuration file");
         }
     }
 
@@ -204,18 +201,14 @@ class ConfigReloadIT {
     void shouldServeAdminSocketWhileRunning() throws Exception {
         Path data = dir.resolve("d");
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
-            assertThat(ask("{\"command\": \"why\"}"))
+            assertThat(get("/api/why").json())
                     .isEqualTo(JSON.readTree("{\"addresses\": [], \"omitted\": 0, \"resource_alarm\": null,"
                             + " \"links\": [], \"links_omitted\": 0}"));
-            assertThat(ask("{\"command\": \"why\", \"subject\": \"nothing\"}").get("addresses")).isEmpty();
-            assertThat(ask("{\"command\": \"addresses\"}").get("total_count").asInt()).isZero();
+            assertThat(get("/api/why?subject=nothing").json().get("addresses")).isEmpty();
+            assertThat(get("/api/addresses?page=1").json().get("total_count").asInt()).isZero();
             assertThat(broker.addressStates()).isEmpty();
-            assertThatThrownBy(() -> ask("{\"command\": \"dance\"}"))
-                    .isInstanceOf(AdminRequestFailedException.class)
-                    .hasMessage(
-                            "unknown command 'dance': expected one of why, addresses, links, release, reload, users,"
-                                    + " cluster, episodes");
-            assertThatThrownBy(() -> ask("{}")).isInstanceOf(AdminRequestFailedException.class);
+            assertThat(get("/api/dance").status()).isEqualTo(404);
+            assertThat(get("/api/whoami").json().toString()).contains("local user", "administrator");
         }
         assertThat(data.resolve(AdminSocket.FILE)).doesNotExist();
     }
@@ -290,12 +283,16 @@ class ConfigReloadIT {
     }
 
     private List<String> why(String subject) throws Exception {
-        return ask("{\"command\": \"why\", \"subject\": \"" + subject + "\"}").get("addresses").valueStream()
+        return get("/api/why?subject=" + subject).json().get("addresses").valueStream()
                 .map(address -> address.get("address").asString())
                 .toList();
     }
 
-    private JsonNode ask(String request) throws Exception {
-        return AdminSocketClient.request(dir.resolve("d"), (ObjectNode) JSON.readTree(request), Duration.ofSeconds(20));
+    private AdminSocketClient.Response reloadOnSocket() throws Exception {
+        return AdminSocketClient.request(dir.resolve("d"), "POST", "/api/reload", null);
+    }
+
+    private AdminSocketClient.Response get(String target) throws Exception {
+        return AdminSocketClient.request(dir.resolve("d"), "GET", target, null);
     }
 }

@@ -6,6 +6,8 @@ import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
@@ -36,6 +38,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -52,10 +55,14 @@ public final class HttpApi {
     /** A {@code Content-Length} below 1,000 bytes. */
     private static final Pattern SMALL_BODY = Pattern.compile("\\d{1,3}");
 
+    private static final AdminLogin LOCAL_USER =
+            new AdminLogin(UserPrincipal.named("local user", UserAccess.ALL), Optional.of(AdminRole.ADMINISTRATOR));
+
     /** Null for a single broker. */
     private final LeaderForwarder forwarder;
 
     private final HttpRouter router;
+    private final HttpRouter adminSocketRouter;
     private final HttpBasicAuthenticator authenticator;
     private final Duration timeout;
     private final Supplier<List<String>> virtualHosts;
@@ -63,14 +70,18 @@ public final class HttpApi {
 
     /** @param timeout the response timeout */
     public HttpApi(BrokerAdmin broker, ServerAdmin server, List<HttpRoute> extraRoutes, Duration timeout) {
-        this(broker, server, extraRoutes, timeout, null);
+        this(broker, server, extraRoutes, List.of(), timeout, null);
     }
 
-    /** @param forwarder null for a single broker */
+    /**
+     * @param internalRoutes served only on the admin socket, and not documented
+     * @param forwarder null for a single broker
+     */
     public HttpApi(
             BrokerAdmin broker,
             ServerAdmin server,
             List<HttpRoute> extraRoutes,
+            List<HttpRoute> internalRoutes,
             Duration timeout,
             LeaderForwarder forwarder) {
         this.forwarder = forwarder;
@@ -101,6 +112,8 @@ public final class HttpApi {
         routes.addAll(extraRoutes);
         routes.add(OpenApiGenerator.route(server.version(), () -> router().routes()));
         this.router = new HttpRouter(routes);
+        routes.addAll(internalRoutes);
+        this.adminSocketRouter = new HttpRouter(routes);
     }
 
     private HttpRouter router() {
@@ -137,7 +150,17 @@ public final class HttpApi {
      */
     public record Request(
             String method, String rawPath, Map<String, String> query, Map<String, String> headers, Body body,
-            Peer peer) {}
+            Peer peer) {
+
+        boolean isFromAdminSocket() {
+            return peer.equals(ApiRequest.ADMIN_SOCKET);
+        }
+    }
+
+    /** What a server needs of the API; see {@link HttpApi#respond(Request)}. */
+    public interface Responder {
+        ApiResponse respond(Request request);
+    }
 
     /** Commonly guessed health check paths, which get a hint instead of a 401. */
     private static final Set<String> HEALTH = Set.of("/health", "/health/");
@@ -179,7 +202,7 @@ public final class HttpApi {
         Map<String, String> headers = request.headers();
         if (headers.containsKey("transfer-encoding")
                 || !SMALL_BODY.matcher(headers.getOrDefault("content-length", "0")).matches()) {
-            authenticator.authenticate(headers.get("authorization"), request.peer());
+            login(request);
         }
         return forwarder.forward(request);
     }
@@ -187,19 +210,20 @@ public final class HttpApi {
     private ApiResponse dispatch(Request request) {
         HttpRouter.Match match;
         try {
-            match = router.find(request.method(), request.rawPath());
+            HttpRouter table = request.isFromAdminSocket() ? adminSocketRouter : router;
+            match = table.find(request.method(), request.rawPath());
         } catch (ApiException | HttpRouter.MethodNotAllowedException e) {
             if (HEALTH.contains(request.rawPath())) {
                 throw ApiException.notFound("health checks are at /health/live and /health/ready");
             }
             // Do not reveal to unauthenticated clients which paths exist.
-            authenticator.authenticate(request.headers().get("authorization"), request.peer());
+            login(request);
             throw e;
         }
         HttpRoute route = match.route();
         AdminLogin login = null;
         if (route.authenticates(request.headers().get("authorization"))) {
-            login = authenticator.authenticate(request.headers().get("authorization"), request.peer());
+            login = login(request);
             if (!login.hasRole(route.role())) {
                 throw ApiException.forbidden(missingRole(login.user().name(), route.role()));
             }
@@ -210,6 +234,12 @@ public final class HttpApi {
         return route.handler().handle(new ApiRequest(
                 match.path(), request.query(), request.headers(), body.read(), login,
                 request.peer().address(), virtualHosts, timeout));
+    }
+
+    private AdminLogin login(Request request) {
+        return request.isFromAdminSocket()
+                ? LOCAL_USER
+                : authenticator.authenticate(request.headers().get("authorization"), request.peer());
     }
 
     private static String missingRole(String user, AdminRole role) {

@@ -3,6 +3,7 @@ package io.sluicemq.management.http;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import java.io.IOException;
 import java.io.InputStream;
@@ -11,11 +12,13 @@ import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.net.StandardSocketOptions;
 import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
@@ -49,8 +52,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The Jetty-based management server, with one virtual thread per request. It limits connections, concurrent requests,
- * request sizes and transfer times.
+ * The Jetty-based management server on a TCP port or the admin socket, with one virtual thread per request. It limits
+ * connections, concurrent requests, request sizes and transfer times.
  *
  * <p>Invariants: regardless of activity, a connection is closed if a request is not complete within
  * {@link HttpOptions#requestTimeout}, or the response is not read within twice that plus the response timeout. No
@@ -69,9 +72,11 @@ public final class HttpServer implements AutoCloseable {
 
     private final HttpOptions options;
     private final ServerSocketChannel socket;
+    /** The connection that made the admin socket start this server; null on a TCP port. */
+    private final SocketChannel firstClient;
     private final Thread starter;
     /** Set by the starter thread, as is {@link #server}. */
-    private volatile HttpApi api;
+    private volatile HttpApi.Responder api;
     private volatile Server server;
     private volatile boolean closed;
     private final Semaphore requestPermits;
@@ -82,9 +87,11 @@ public final class HttpServer implements AutoCloseable {
     /** Guarded by this. */
     private HttpOptions.Tls tls;
 
-    private HttpServer(HttpOptions options, ServerSocketChannel socket, Supplier<HttpApi> routes) {
+    private HttpServer(HttpOptions options, ServerSocketChannel socket, SocketChannel firstClient,
+            Supplier<HttpApi.Responder> routes) {
         this.options = options;
         this.socket = socket;
+        this.firstClient = firstClient;
         this.tls = options.tls();
         this.requestPermits = new Semaphore(options.maxRequests());
         // Parsing needs about six times a body's size. Small requests must fit beside one of the maximum size.
@@ -101,7 +108,7 @@ public final class HttpServer implements AutoCloseable {
      * @param routes called once, on the starter thread
      * @throws IOException if the port cannot be bound
      */
-    public static HttpServer open(HttpOptions options, Supplier<HttpApi> routes) throws IOException {
+    public static HttpServer open(HttpOptions options, Supplier<HttpApi.Responder> routes) throws IOException {
         ServerSocketChannel socket = ServerSocketChannel.open();
         try {
             socket.setOption(StandardSocketOptions.SO_REUSEADDR, true);
@@ -114,12 +121,24 @@ public final class HttpServer implements AutoCloseable {
             socket.close();
             throw e;
         }
-        HttpServer opened = new HttpServer(options, socket, routes);
+        HttpServer opened = new HttpServer(options, socket, null, routes);
         opened.starter.start();
         return opened;
     }
 
-    private void start(Supplier<HttpApi> routes) {
+    /** Like {@link #open}, on a bound Unix domain socket whose clients are all administrators. */
+    public static HttpServer onAdminSocket(HttpOptions options, ServerSocketChannel socket, SocketChannel firstClient,
+            Supplier<HttpApi.Responder> routes) {
+        HttpServer opened = new HttpServer(options, socket, Objects.requireNonNull(firstClient), routes);
+        opened.starter.start();
+        return opened;
+    }
+
+    private boolean isAdminSocket() {
+        return firstClient != null;
+    }
+
+    private void start(Supplier<HttpApi.Responder> routes) {
         try {
             api = routes.get();
             Server jetty = createServer();
@@ -132,14 +151,22 @@ public final class HttpServer implements AutoCloseable {
                 LOG.debug("HTTP server closed during startup", e);
                 return; // the socket is already closed
             }
-            LogEvent.HTTP_NOT_STARTED.log(LOG, "Failed to start the HTTP server on {}:{}", options.host(), port(), e);
-            close(socket);
+            if (isAdminSocket()) {
+                LogEvent.ADMIN_SOCKET_FAILED.log(LOG, "The admin socket stopped listening", e);
+            } else {
+                LogEvent.HTTP_NOT_STARTED.log(LOG, "Failed to start the HTTP server on {}:{}", options.host(), port(),
+                        e);
+            }
+            closeSocket();
         }
     }
 
-    private static void close(ServerSocketChannel socket) {
+    private void closeSocket() {
         try {
             socket.close();
+            if (isAdminSocket()) {
+                firstClient.close();
+            }
         } catch (IOException e) {
             LogEvent.HTTP_SOCKET_NOT_CLOSED.log(LOG, "Failed to close the HTTP server socket: {}", e.toString());
         }
@@ -153,8 +180,13 @@ public final class HttpServer implements AutoCloseable {
         threads.setVirtualThreadsExecutor(Executors.newThreadPerTaskExecutor(
                 Thread.ofVirtual().name("sluicemq-http-", 0).factory()));
         Server jetty = new Server(threads);
-        ServerConnector connector = new ServerConnector(jetty, 1, 1, factories());
-        connector.open(socket);
+        ServerConnector connector;
+        if (isAdminSocket()) {
+            connector = new UnixSocketConnector(jetty, socket, firstClient, factories());
+        } else {
+            connector = new ServerConnector(jetty, 1, 1, factories());
+            connector.open(socket);
+        }
         connector.setIdleTimeout(options.requestTimeout().toMillis());
         connector.setAcceptQueueSize(64);
         connector.addBean(new TimeoutListener(connector));
@@ -220,7 +252,7 @@ public final class HttpServer implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
-        close(socket);
+        closeSocket();
         try {
             starter.join(START_TIMEOUT_MILLIS);
             Server jetty = server;
@@ -447,7 +479,10 @@ public final class HttpServer implements AutoCloseable {
                 peer(request.getConnectionMetaData().getRemoteSocketAddress())));
     }
 
-    private static Peer peer(SocketAddress address) {
+    private Peer peer(SocketAddress address) {
+        if (isAdminSocket()) {
+            return ApiRequest.ADMIN_SOCKET;
+        }
         if (address instanceof InetSocketAddress internet) {
             InetAddress host = internet.getAddress();
             String text = host.getHostAddress();
@@ -460,7 +495,7 @@ public final class HttpServer implements AutoCloseable {
 
     /** Prevents DNS rebinding: a server bound to loopback accepts only loopback host names. */
     private boolean isHostAllowed(String host) {
-        if (!isLoopback(options.host())) {
+        if (isAdminSocket() || !isLoopback(options.host())) {
             return true;
         }
         if (host == null) {

@@ -25,6 +25,7 @@ import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.UserConfig;
 import io.sluicemq.server.config.UserConfigKeys;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -58,9 +59,6 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     /** Commits the text of the users file to the cluster; null for a single broker. */
     private Consumer<String> replicator;
-
-    /** Whether the users came from the cluster, so that the users file is only a copy. */
-    private boolean replicated;
 
     /** {@code stored} is null if the users file has never existed; {@code file} is null if users cannot be stored. */
     private record UserSources(List<UserConfig> configured, UsersFileContents stored, UsersFile file) {
@@ -114,6 +112,11 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         published.get().resetUsage();
     }
 
+    /** Requires a data directory or a configured users file. */
+    public Path file() {
+        return state.file.path();
+    }
+
     public boolean hasOnlyGuest() {
         return state.hasOnlyGuest();
     }
@@ -144,7 +147,6 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     /** Replaces all users with the cluster's; {@code text} is the leader's {@link #storedText}. */
     public synchronized void load(List<UserConfig> configured, Optional<String> text) {
-        replicated = true;
         UserSources next = new UserSources(configured, text.map(UsersFile::parse).orElse(null), state.file);
         if (!next.equals(state)) {
             UserAccountsSnapshot users = assemble(configured, next.stored);
@@ -158,22 +160,6 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         UserAccountsSnapshot users = assemble(config.users(), state.stored);
         commit.run();
         replace(config, state.stored, users, actor);
-    }
-
-    /** Replaces the users in {@code before} with those in {@code after}, unless one of them has changed since. */
-    public void compareAndSet(String before, String after, String actor) {
-        UsersFileContents expected = UsersFile.parse(before);
-        UsersFileContents wanted = UsersFile.parse(after);
-        Stream.concat(expected.users().stream(), wanted.users().stream())
-                .map(StoredUser::name)
-                .distinct()
-                .forEach(name -> change(name, actor, users -> {
-                    if (!users.find(name).equals(expected.find(name))) {
-                        throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
-                                "user '" + name + "' was changed concurrently; try again");
-                    }
-                    return wanted.find(name).map(users::with).orElseGet(() -> users.without(name));
-                }));
     }
 
     private UsersFileContents replicate(UsersFile.UsersUpdate change) {
@@ -211,25 +197,6 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         state = new UserSources(config.users(), kept, UserSources.fileOf(config));
         publish(users);
         warnIfFileExposed();
-    }
-
-    /**
-     * Reloads the users file and returns its number of users.
-     *
-     * @throws ConfigException if the file is invalid; nothing is changed
-     * @throws UserChangeException if two users have the same name
-     */
-    public synchronized int reloadFile(String actor) throws ConfigException {
-        if (replicated) {
-            throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
-                    "the users file of a cluster member is only a copy; use 'sluicemq user --data DIR'");
-        }
-        if (state.file == null || !state.file.exists()) {
-            return 0;
-        }
-        UsersFileContents now = state.file.read();
-        install(now, actor);
-        return now.users().size();
     }
 
     private void install(UsersFileContents now, String actor) {
@@ -329,8 +296,20 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     @Override
     public void put(String name, UserChange change, String actor) {
-        UnaryOperator<StoredUser> update = toUpdate(change);
-        change(name, actor, users -> users.with(update.apply(users.find(name).orElseGet(() -> newUser(name)))));
+        apply(UserEdit.of(UserEdit.Kind.CREATE_OR_UPDATE, name, change), actor);
+    }
+
+    private void apply(UserEdit edit, String actor) {
+        apply(edit, actor, isReplicated());
+    }
+
+    /** @param replicate false to change the users file, from which a node that is not yet a member creates a cluster */
+    public void apply(UserEdit edit, String actor, boolean replicate) {
+        change(edit.name(), actor, replicate, edit.toUpdate());
+    }
+
+    private synchronized boolean isReplicated() {
+        return replicator != null;
     }
 
     @Override
@@ -360,7 +339,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     public void putAll(List<UserDefinition> definitions, String actor) {
         UsersFile.UsersUpdate update = UserImport.toUpdate(definitions);
         synchronized (this) {
-            store(actor, users -> UserImport.requireUnique(state.configured, update.apply(users)));
+            store(actor, isReplicated(), users -> UserImport.requireUnique(state.configured, update.apply(users)));
         }
     }
 
@@ -389,7 +368,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     /** Replaces an imported hash, unless the password has been changed in the meantime. */
     private void storeRehashed(String name, HashedPassword imported) {
         try {
-            change(name, "rehash at first login", users -> users.find(name)
+            change(name, "rehash at first login", isReplicated(), users -> users.find(name)
                     .filter(user -> imported.equals(user.password()))
                     .map(user -> users.with(user.withPassword(imported.rehashed())))
                     .orElse(users));
@@ -409,7 +388,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         return new StoredUser(name, null, Optional.empty(), false, Map.of(), UserLimits.NONE, false, List.of());
     }
 
-    private static HashedPassword passwordOf(UserChange change) {
+    static HashedPassword passwordOf(UserChange change) {
         try {
             if (change.importedHash() != null) {
                 return HashedPassword.imported(change.importedHash());
@@ -422,16 +401,12 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     @Override
     public void remove(String name, String actor) {
-        change(name, actor, users -> {
-            required(users, name);
-            return users.without(name);
-        });
+        apply(UserEdit.of(UserEdit.Kind.REMOVE, name, null), actor);
     }
 
     @Override
     public void grant(String name, String virtualHost, PermissionPatterns patterns, String actor) {
-        PermissionGrant grant = grant(patterns);
-        change(name, actor, users -> users.with(required(users, name).withPermissions(virtualHost, grant)));
+        apply(UserEdit.ofPermissions(name, virtualHost, Objects.requireNonNull(patterns)), actor);
     }
 
     static PermissionGrant grant(PermissionPatterns patterns) {
@@ -444,14 +419,14 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     @Override
     public void revoke(String name, String virtualHost, String actor) {
-        change(name, actor, users -> users.with(required(users, name).withPermissions(virtualHost, null)));
+        apply(UserEdit.ofPermissions(name, virtualHost, null), actor);
     }
 
     /** Revokes the permissions of all stored users in a deleted virtual host. */
     public synchronized void revokeAll(String virtualHost, String actor) {
         if (state.stored != null
                 && state.stored.users().stream().anyMatch(user -> user.permissions().containsKey(virtualHost))) {
-            store(actor, users -> new UsersFileContents(users.decoySecret(),
+            store(actor, isReplicated(), users -> new UsersFileContents(users.decoySecret(),
                     users.users().stream().map(user -> user.withPermissions(virtualHost, null)).toList()));
         }
     }
@@ -461,15 +436,15 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
                 () -> new UserChangeException(UserChangeException.Reason.NOT_FOUND, "user '" + name + "' not found"));
     }
 
-    private synchronized void change(String name, String actor, UsersFile.UsersUpdate change) {
+    private synchronized void change(String name, String actor, boolean replicate, UsersFile.UsersUpdate change) {
         if (state.configured.stream().anyMatch(user -> user.name().equals(name))) {
             throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
                     "user '" + name + "' is defined in the broker's configuration and must be changed there");
         }
-        store(actor, change);
+        store(actor, replicate, change);
     }
 
-    private void store(String actor, UsersFile.UsersUpdate update) {
+    private void store(String actor, boolean replicate, UsersFile.UsersUpdate update) {
         UsersFile.UsersUpdate change = hasOnlyGuest() ? users -> update.apply(DefaultGuest.addIfKept(users)) : update;
         UsersFile file = state.file;
         if (file == null) {
@@ -477,7 +452,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
                     "cannot store users: the broker has neither a data directory nor a users-file");
         }
         try {
-            install(replicator == null ? file.change(change) : replicate(change), actor);
+            install(replicate ? replicate(change) : file.change(change), actor);
         } catch (IOException e) {
             LogEvent.USERS_FILE_IO_FAILED.log(LOG, "Cannot update users file {}: {}", file.path(), e.toString());
             throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,

@@ -5,7 +5,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 
 /**
  * The contents of a users file. Immutable.
@@ -40,12 +39,6 @@ public record UsersFileContents(byte[] decoySecret, List<StoredUser> users) {
             all.add(user);
         }
         return new UsersFileContents(decoySecret, all);
-    }
-
-    /** Returns the users that {@code other} lacks or defines differently. */
-    UsersFileContents minus(UsersFileContents other) {
-        Set<StoredUser> same = Set.copyOf(other.users);
-        return new UsersFileContents(decoySecret, users.stream().filter(user -> !same.contains(user)).toList());
     }
 
     UsersFileContents without(String name) {

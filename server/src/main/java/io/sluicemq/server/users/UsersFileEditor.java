@@ -12,11 +12,9 @@ import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
 import io.sluicemq.cluster.ClusterDirectory;
-import io.sluicemq.management.AdminRequestFailedException;
 import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminSocketUnreachableException;
-import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
@@ -27,20 +25,16 @@ import java.io.PrintWriter;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.UnaryOperator;
+import java.util.Objects;
 import java.util.stream.Collectors;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.ObjectNode;
 
 /**
- * Implements {@code sluicemq user}: edits the {@link UsersFile} and asks the broker, if running, to reload it. The
- * public methods return exit codes. Not thread-safe.
+ * Implements {@code sluicemq user}: sends a {@link UserEdit} to the running broker, or applies it to the
+ * {@link UsersFile} if there is none. The public methods return exit codes. Not thread-safe.
  */
 public final class UsersFileEditor {
 
@@ -49,17 +43,23 @@ public final class UsersFileEditor {
     /** The request, the users file or the configuration is invalid. */
     public static final int EXIT_USAGE = 2;
 
+    /** The routes that the broker's admin socket serves for this class. */
+    public static final String EDIT_PATH = "/api/internal/users";
+
+    public static final String USERS_FILE_PATH = "/api/internal/users-file";
+
     private static final Path DEFAULT_DATA = Path.of("data");
-    private static final Duration TIMEOUT = Duration.ofSeconds(40);
-    private static final JsonMapper JSON = JsonMapper.builder().build();
 
     private final UsersFile file;
+    /** Whether an option or the configuration names the file, which may then differ from the running broker's. */
+    private final boolean named;
     private final Path data;
     private final PrintWriter out;
     private final PrintWriter err;
 
-    private UsersFileEditor(UsersFile file, Path data, PrintWriter out, PrintWriter err) {
+    private UsersFileEditor(UsersFile file, boolean named, Path data, PrintWriter out, PrintWriter err) {
         this.file = file;
+        this.named = named;
         this.data = data;
         this.out = out;
         this.err = err;
@@ -87,46 +87,26 @@ public final class UsersFileEditor {
         }
         dir = dir == null ? DEFAULT_DATA : dir;
         Path path = found == null ? dir.resolve(UserConfigKeys.DEFAULT_USERS_FILE) : found;
-        return new UsersFileEditor(new UsersFile(path), dir, out, err);
+        return new UsersFileEditor(new UsersFile(path), found != null, dir, out, err);
     }
 
     /** Adds a new user with all permissions in {@code virtualHosts}. */
     public int add(String name, UserChange change, List<String> virtualHosts) {
-        UnaryOperator<StoredUser> applied;
-        try {
-            applied = UserRegistry.toUpdate(change);
-        } catch (UserChangeException e) {
-            return rejected(e);
-        }
-        return change("User '" + name + "' added", users -> {
-            if (users.find(name).isPresent()) {
-                throw new UserChangeException(UserChangeException.Reason.EXISTS, "user '" + name
-                        + "' already exists: use 'sluicemq user passwd' or 'sluicemq user grant'");
-            }
-            StoredUser user = applied.apply(UserRegistry.newUser(name));
-            PermissionGrant all = PermissionGrant.of(List.of("#"), List.of("#"), List.of("#"));
-            for (String host : virtualHosts) {
-                user = user.withPermissions(host, all);
-            }
-            return users.with(user);
-        });
+        List<String> all = List.of("#");
+        return change("User '" + name + "' added",
+                new UserEdit(UserEdit.Kind.CREATE, name, change, virtualHosts, new PermissionPatterns(all, all, all)));
     }
 
     /** Updates an existing user. A limit of {@code none} or {@code -1} removes that limit. */
     public int alter(String name, UserChange change, Map<UserLimit, String> limits) {
-        UnaryOperator<StoredUser> applied;
         Map<UserLimit, Long> read = new EnumMap<>(UserLimit.class);
         try {
-            applied = UserRegistry.toUpdate(change);
             limits.forEach((limit, text) -> read.put(limit, limit(limit, text)));
         } catch (UserChangeException e) {
             return rejected(e);
         }
-        return change("User '" + name + "' updated",
-                users -> {
-                    StoredUser user = applied.apply(UserRegistry.required(users, name));
-                    return users.with(user.withLimits(user.limits().with(read)));
-                });
+        return change("User '" + name + "' updated", UserEdit.of(UserEdit.Kind.UPDATE, name,
+                new UserChange(change.password(), change.role(), change.loopbackOnly(), read).withLink(change.link())));
     }
 
     private static long limit(UserLimit limit, String text) {
@@ -143,27 +123,18 @@ public final class UsersFileEditor {
     }
 
     public int remove(String name) {
-        return change("User '" + name + "' removed", users -> {
-            UserRegistry.required(users, name);
-            return users.without(name);
-        });
+        return change("User '" + name + "' removed", UserEdit.of(UserEdit.Kind.REMOVE, name, null));
     }
 
     /** Replaces the user's permissions in a virtual host. */
     public int grant(String name, String virtualHost, PermissionPatterns patterns) {
-        PermissionGrant grant;
-        try {
-            grant = UserRegistry.grant(patterns);
-        } catch (UserChangeException e) {
-            return rejected(e);
-        }
         return change("Permissions of user '" + name + "' for vhost '" + virtualHost + "' set",
-                users -> users.with(UserRegistry.required(users, name).withPermissions(virtualHost, grant)));
+                UserEdit.ofPermissions(name, virtualHost, patterns));
     }
 
     public int revoke(String name, String virtualHost) {
         return change("Permissions of user '" + name + "' for vhost '" + virtualHost + "' revoked",
-                users -> users.with(UserRegistry.required(users, name).withPermissions(virtualHost, null)));
+                UserEdit.ofPermissions(name, virtualHost, null));
     }
 
     /** Prints all users; fails if the file does not exist. */
@@ -207,35 +178,13 @@ public final class UsersFileEditor {
         return patterns.isEmpty() ? "nothing" : OptionType.listOf(OptionType.STRING).format(patterns);
     }
 
-    /** A member's users file is only a copy, so its node passes the change to the leader. */
-    private int changeInCluster(Path member, String done, UsersFile.UsersUpdate change) {
-        ObjectNode request = JSON.createObjectNode().put("command", "stored-users");
-        try {
-            UsersFileContents before = UsersFile.parse(
-                    AdminSocketClient.request(member, request, TIMEOUT).path("users").asString());
-            UsersFileContents after = change.apply(before);
-            request.put("before", UsersFile.text(before.minus(after))).put("after",
-                    UsersFile.text(after.minus(before)));
-            AdminSocketClient.request(member, request, TIMEOUT);
-        } catch (UserChangeException e) {
-            return rejected(e);
-        } catch (AdminSocketUnreachableException e) {
-            return failed("changing a cluster's users requires a running node: " + e.getMessage());
-        } catch (AdminRequestFailedException e) {
-            return failed(e.getMessage());
-        }
-        out.println(done + " in the cluster.");
-        out.flush();
-        return 0;
-    }
-
-    private int change(String done, UsersFile.UsersUpdate change) {
+    private int change(String done, UserEdit edit) {
         Path directory = file.path().resolveSibling("");
-        if (ClusterDirectory.isMember(directory)) {
-            return changeInCluster(directory, done, change);
-        }
+        boolean member = ClusterDirectory.isMember(directory); // its users file is only a copy
         try {
-            file.change(change);
+            return member ? send(directory, edit, done + " in the cluster.") : changeSingleBroker(done, edit);
+        } catch (AdminSocketUnreachableException e) {
+            return failed((member ? "changing a cluster's users requires a running node: " : "") + e.getMessage());
         } catch (UserChangeException e) {
             return rejected(e);
         } catch (ConfigException e) {
@@ -244,36 +193,62 @@ public final class UsersFileEditor {
             return failed("cannot update " + file.path() + ": permission denied for " + e.getFile());
         } catch (IOException e) {
             return failed("cannot update " + file.path() + ": " + e);
+        } finally {
+            out.flush();
+            err.flush();
         }
-        out.println(done + " in " + file.path() + ".");
-        out.flush();
-        return notifyBroker();
     }
 
-    private int notifyBroker() {
-        if (!Files.exists(data.resolve(AdminSocket.FILE))) {
+    private int changeSingleBroker(String done, UserEdit edit)
+            throws AdminSocketUnreachableException, IOException, ConfigException {
+        Path inUse = usersFileOfBroker();
+        boolean same = inUse != null && isSameFile(inUse, file.path().toAbsolutePath());
+        if (same || (inUse != null && !named)) {
+            return send(data, edit, done + " in " + (same ? file.path() : inUse) + ".",
+                    "The broker on " + data + " reloaded its users.");
+        }
+        file.change(edit.toUpdate());
+        out.println(done + " in " + file.path() + ".");
+        if (inUse != null) {
+            out.println("The broker on " + data + " is unchanged, because its users file is " + inUse + ".");
+        } else if (!Files.exists(data.resolve(AdminSocket.FILE))) {
             out.println("No broker is running on " + data + "; the change applies at the next start."
                     + " Use --data for another directory.");
-            out.flush();
-            return 0;
         }
+        return 0;
+    }
+
+    /** Returns null if no broker responds. */
+    private Path usersFileOfBroker() throws IOException {
         try {
-            JsonNode response =
-                    AdminSocketClient.request(data, JSON.createObjectNode().put("command", "users"), TIMEOUT);
-            if (response.has("problems")) {
-                response.path("problems").valueStream().map(JsonNode::asString).forEach(err::println);
-                return failed("the broker on " + data + " did not reload its users");
+            AdminSocketClient.Response response = AdminSocketClient.request(data, "GET", USERS_FILE_PATH, null);
+            if (!response.isSuccess()) {
+                throw new IOException(response.reason());
             }
-            out.println("The broker on " + data + " reloaded its users.");
-            out.flush();
-            return 0;
+            return Path.of(response.json().path("file").asString());
         } catch (AdminSocketUnreachableException e) {
-            err.println("sluicemq user: cannot notify the broker: " + e.getMessage());
-            err.flush();
-            return 0;
-        } catch (AdminRequestFailedException e) {
-            return failed("the broker on " + data + " did not reload its users: " + e.getMessage());
+            if (Files.exists(data.resolve(AdminSocket.FILE))) {
+                err.println("sluicemq user: cannot notify the broker: " + e.getMessage());
+            }
+            return null;
         }
+    }
+
+    /** Also compares files that do not exist yet. */
+    private static boolean isSameFile(Path a, Path b) throws IOException {
+        return Files.exists(a) && Files.exists(b)
+                ? Files.isSameFile(a, b)
+                : Objects.equals(a.getFileName(), b.getFileName()) && isSameFile(a.getParent(), b.getParent());
+    }
+
+    private int send(Path directory, UserEdit edit, String... success) throws AdminSocketUnreachableException {
+        AdminSocketClient.Response response = AdminSocketClient.request(directory, "POST", EDIT_PATH, edit.toJson());
+        if (!response.isSuccess()) {
+            failed(response.reason());
+            return response.status() == 400 ? EXIT_USAGE : EXIT_FAILED;
+        }
+        List.of(success).forEach(out::println);
+        return 0;
     }
 
     private int rejected(UserChangeException error) {

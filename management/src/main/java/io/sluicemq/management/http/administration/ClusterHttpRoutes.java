@@ -1,6 +1,5 @@
 package io.sluicemq.management.http.administration;
 
-import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ClusterStatus;
 import io.sluicemq.api.admin.ServerAdmin;
@@ -20,15 +19,16 @@ import java.util.SequencedMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** HTTP routes and admin socket commands for the cluster. Every node serves them itself, even without a leader. */
+/** HTTP routes for the cluster. Every node serves them itself, even without a leader. */
 public final class ClusterHttpRoutes {
 
     private static final String NODE = "`node`: the node's name";
 
-    /** Shorter than the timeouts of the HTTP server and the admin socket, which a copy of the journal can exceed. */
+    /** Shorter than the response timeout, which a copy of the journal can exceed. */
     private static final long WAIT_SECONDS = 20;
 
     private static final int MAX_OPERATIONS = 16;
@@ -51,27 +51,25 @@ public final class ClusterHttpRoutes {
                 HttpRoute.get("/api/cluster/operation", AdminRole.ADMINISTRATOR,
                         "Waits for a change that returned 202", call -> await(call, call.query("id")))
                         .with("id", "string", "the `operation` of that response"),
-                route("init", "Creates the cluster from this node's data", "empty"),
-                route("add", "Copies the data to a node and makes it a member", NODE),
-                route("remove", "Removes a member", NODE),
-                route("replace", "Replaces a member whose data is lost", NODE),
-                route("transfer", "Transfers leadership", NODE + " (optional)"));
+                route("init", "Creates the cluster from this node's data", "empty", _ -> cluster().init()),
+                route("add", "Copies the data to a node and makes it a member", NODE,
+                        node -> cluster().add(required(node))),
+                route("remove", "Removes a member", NODE, node -> cluster().remove(required(node))),
+                route("replace", "Replaces a member whose data is lost", NODE,
+                        node -> cluster().replace(required(node))),
+                route("transfer", "Transfers leadership", NODE + " (optional)", node -> cluster().transfer(node)));
     }
 
-    private HttpRoute route(String action, String summary, String body) {
-        return HttpRoute.post("/api/cluster/" + action, AdminRole.ADMINISTRATOR, summary, body,
-                call -> change(call, action, call.text("node", null)));
-    }
-
-    /** Serves the admin socket, whose requests carry {@code action} and {@code node} as query parameters. */
-    public ApiResponse command(ApiRequest call) {
-        String action = Objects.requireNonNullElse(call.query("action"), "status");
-        return switch (action) {
-            case "status" -> status(call);
-            case "can-stop" -> canStop(call);
-            case "operation" -> await(call, call.query("id"));
-            default -> change(call, action, call.query("node"));
-        };
+    /** @param change receives the node's name, or null if the request has none */
+    private HttpRoute route(String action, String summary, String body, Consumer<String> change) {
+        return HttpRoute.post("/api/cluster/" + action, AdminRole.ADMINISTRATOR, summary, body, call -> {
+            String node = call.text("node", null);
+            return start(call, () -> {
+                ApiException.run(() -> change.accept(node));
+                AuditLogger.logChange(LogEvent.CLUSTER_AUDIT, call.actor().toString(),
+                        "cluster " + action + (node == null ? "" : " " + node));
+            });
+        });
     }
 
     private ClusterAdmin cluster() {
@@ -79,15 +77,13 @@ public final class ClusterHttpRoutes {
                 .orElseThrow(() -> ApiException.notFound("this broker's configuration has no cluster section"));
     }
 
-    private ApiResponse change(ApiRequest call, String action, String node) {
+    private ApiResponse start(ApiRequest call, Runnable change) {
         String id = UUID.randomUUID().toString();
-        AdminCaller caller = call.actor();
         synchronized (this) {
             if (operations.size() == MAX_OPERATIONS && !operations.firstEntry().getValue().isDone()) {
                 throw new ApiException(409, "conflict", "another cluster change is in progress");
             }
-            operations.put(id, CompletableFuture.runAsync(() -> run(caller, action, node), Thread::startVirtualThread)
-                    .thenApply(_ -> true));
+            operations.put(id, CompletableFuture.runAsync(change, Thread::startVirtualThread).thenApply(_ -> true));
             if (operations.size() > MAX_OPERATIONS) {
                 operations.pollFirstEntry();
             }
@@ -106,22 +102,6 @@ public final class ClusterHttpRoutes {
             throw ApiException.notFound("this node has no operation '" + id + "'; check the cluster's status");
         }
         return operations.get(id);
-    }
-
-    private void run(AdminCaller caller, String action, String node) {
-        ClusterAdmin cluster = cluster();
-        ApiException.run(() -> {
-            switch (action) {
-                case "init" -> cluster.init();
-                case "add" -> cluster.add(required(node));
-                case "remove" -> cluster.remove(required(node));
-                case "replace" -> cluster.replace(required(node));
-                case "transfer" -> cluster.transfer(node);
-                default -> throw ApiException.badRequest("unknown cluster action '" + action + "'");
-            }
-        });
-        AuditLogger.logChange(LogEvent.CLUSTER_AUDIT, caller.toString(),
-                "cluster " + action + (node == null ? "" : " " + node));
     }
 
     private static String required(String node) {

@@ -81,11 +81,7 @@ public final class UserHttpRoutes {
         try {
             users.keepingGuest(broker.virtualHosts(), change);
         } catch (UserChangeException e) {
-            throw switch (e.reason()) {
-                case NOT_FOUND -> ApiException.notFound(e.getMessage());
-                case INVALID -> ApiException.badRequest(e.getMessage());
-                case EXISTS, NOT_CHANGEABLE -> new ApiException(409, "conflict", e.getMessage());
-            };
+            throw ApiException.of(e);
         }
         changed.run();
         return ApiResponse.of(status);

@@ -56,11 +56,10 @@ public final class BridgeHttpRoutes {
                 HttpRoute.get("/api/links/{vhost}/{name}", AdminRole.MONITOR, "The links of one bridge or federation",
                         call -> page(call, named(ofHost(call), call.path("name")).stream())),
                 HttpRoute.post("/api/links/{vhost}/{name}/release", AdminRole.ADMINISTRATOR,
-                        "Makes in-doubt messages ready again, which can duplicate them", "empty",
-                        call -> release(call, ofHost(call), call.path("name"))));
+                        "Makes in-doubt messages ready again, which can duplicate them", "empty", this::release));
     }
 
-    public ApiResponse all(ApiRequest call) {
+    private ApiResponse all(ApiRequest call) {
         return page(call, BridgeRow.visible(call, server));
     }
 
@@ -84,21 +83,14 @@ public final class BridgeHttpRoutes {
         return found;
     }
 
-    /** Serves the admin socket, which names no virtual host. */
-    public ApiResponse releaseByName(ApiRequest call) {
-        return release(call, BridgeRow.visible(call, server), call.query("name"));
-    }
-
-    private ApiResponse release(ApiRequest call, Stream<BridgeRow> rows, String name) {
-        long total = 0;
-        for (String host : named(rows, name).stream().map(BridgeRow::virtualHost).distinct().toList()) {
-            long released = call.await(server.links().release(host, name));
-            String text = "released " + released + " in-doubt messages of link '" + name + "'";
-            AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), text);
-            broker.recordEvent(BrokerEvent.Kind.ADMIN_ACTION, host, name, call.actor() + " " + text);
-            total += released;
-        }
-        return ApiResponse.of(ApiJson.object().put("released", total));
+    private ApiResponse release(ApiRequest call) {
+        String name = call.path("name");
+        String host = named(ofHost(call), name).getFirst().virtualHost();
+        long released = call.await(server.links().release(host, name));
+        String text = "released " + released + " in-doubt messages of link '" + name + "'";
+        AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), text);
+        broker.recordEvent(BrokerEvent.Kind.ADMIN_ACTION, host, name, call.actor() + " " + text);
+        return ApiResponse.of(ApiJson.object().put("released", released));
     }
 
     /** Adds the links of the reported addresses and of the subject; without a subject, also all blocked links. */

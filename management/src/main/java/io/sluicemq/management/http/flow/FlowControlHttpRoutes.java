@@ -72,8 +72,7 @@ public final class FlowControlHttpRoutes {
                 HttpRoute.get("/api/addresses/{vhost}/{name}", AdminRole.MONITOR,
                         "The queue and exchange addresses with this name", this::named),
                 HttpRoute.get("/api/why", AdminRole.MONITOR,
-                        "Addresses that are full or have blocked producers, and any resource alarm",
-                        call -> why(call, true))
+                        "Addresses that are full or have blocked producers, and any resource alarm", this::why)
                         .with("subject", "string", "an address name, or part of a blocked connection's name"),
                 HttpRoute.get("/api/events", AdminRole.MONITOR, "Recent events, newest first", this::events)
                         .with("kind", "string", "restrict to this event kind")
@@ -93,7 +92,7 @@ public final class FlowControlHttpRoutes {
 
     // ---- addresses
 
-    public ApiResponse addresses(ApiRequest call) {
+    private ApiResponse addresses(ApiRequest call) {
         List<AddressView> all = snapshots.addresses(call).stream()
                 .filter(each -> call.login().user().canAccess(each.virtualHost()))
                 .toList();
@@ -126,10 +125,9 @@ public final class FlowControlHttpRoutes {
         return ApiResponse.of(all);
     }
 
-    /** @param brief whether to use the short, cached list that consoles poll */
-    public ApiResponse why(ApiRequest call, boolean brief) {
+    private ApiResponse why(ApiRequest call) {
         try {
-            ObjectNode report = addressReport(call, brief);
+            ObjectNode report = addressReport(call);
             server.cluster()
                     .flatMap(cluster -> cluster.status().blockedReason())
                     .ifPresent(reason -> report.put("cluster", reason));
@@ -141,14 +139,16 @@ public final class FlowControlHttpRoutes {
         }
     }
 
-    private ObjectNode addressReport(ApiRequest call, boolean brief) {
+    private ObjectNode addressReport(ApiRequest call) {
         CompletableFuture<Optional<ResourceAlarmView>> alarmFuture = broker.resourceAlarm();
         String subject = call.query("subject");
         int omitted = 0;
         List<AddressView> found;
         if (subject == null) {
-            BackpressureView pressure =
-                    brief ? snapshots.pressure(call) : call.await(broker.backpressure(ListPaginator.MAX_UNPAGED));
+            // Consoles poll this route, so only the admin socket gets more than the short, cached list.
+            BackpressureView pressure = call.isFromAdminSocket()
+                    ? call.await(broker.backpressure(ListPaginator.MAX_UNPAGED))
+                    : snapshots.pressure(call);
             found = pressure.addresses();
             omitted = call.visible(broker.virtualHosts()).stream()
                     .mapToInt(each -> pressure.omitted().getOrDefault(each, 0))
@@ -258,7 +258,7 @@ public final class FlowControlHttpRoutes {
         throw ApiException.badRequest(name + " is " + value + ": expected a string or a number");
     }
 
-    public ApiResponse reload(ApiRequest call) {
+    private ApiResponse reload(ApiRequest call) {
         ReloadView reload = ApiException.call(() -> server.reload(call.actor()));
         return ApiResponse.of(ApiJson.tree(reload));
     }

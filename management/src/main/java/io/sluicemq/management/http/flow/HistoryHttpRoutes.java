@@ -77,7 +77,7 @@ public final class HistoryHttpRoutes {
 
     // ---- blocking episodes
 
-    public ApiResponse episodes(ApiRequest call) {
+    private ApiResponse episodes(ApiRequest call) {
         long now = System.currentTimeMillis();
         long from = now - periodMillis(call);
         int count = call.number("count", 1, 10_000, 100);

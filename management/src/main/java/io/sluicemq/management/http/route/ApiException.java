@@ -115,6 +115,14 @@ public final class ApiException extends RuntimeException {
         };
     }
 
+    public static ApiException of(UserChangeException error) {
+        return switch (error.reason()) {
+            case NOT_FOUND -> notFound(error.getMessage());
+            case INVALID -> badRequest(error.getMessage());
+            case EXISTS, NOT_CHANGEABLE -> new ApiException(409, "conflict", error.getMessage());
+        };
+    }
+
     private static String in(String virtualHost) {
         return " in vhost '" + virtualHost + "'";
     }

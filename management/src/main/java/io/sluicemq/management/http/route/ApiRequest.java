@@ -3,6 +3,7 @@ package io.sluicemq.management.http.route;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.OperationRejectedException;
+import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.users.AdminRole;
 import java.time.Duration;
 import java.util.List;
@@ -19,6 +20,9 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** A routed API request with typed access to its parameters. Invalid values yield a 400. Not thread-safe. */
 public final class ApiRequest {
+
+    /** The peer of every request on the admin socket. No network address has this form. */
+    public static final Peer ADMIN_SOCKET = new Peer("admin socket", true);
 
     private final Map<String, String> path;
     private final Map<String, String> query;
@@ -57,6 +61,10 @@ public final class ApiRequest {
     /** Returns null if the route requires no authentication. */
     public AdminLogin login() {
         return login;
+    }
+
+    public boolean isFromAdminSocket() {
+        return peer.equals(ADMIN_SOCKET.address());
     }
 
     public AdminCaller actor() {

@@ -12,7 +12,6 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.interop.xa.XaQueues;
 import io.sluicemq.management.AdminSocketClient;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.server.SluiceMQ;
 import java.nio.charset.StandardCharsets;
@@ -152,7 +151,7 @@ class ClusterFailoverTest {
     }
 
     private String why(String node) throws Exception {
-        return AdminSocketClient.request(cluster.data(node), ApiJson.object().put("command", "why"), TIMEOUT)
+        return AdminSocketClient.request(cluster.data(node), "GET", "/api/why", null).json()
                 .path("cluster")
                 .asString("");
     }

@@ -13,7 +13,6 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.DefaultSaslConfig;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.management.AdminSocketClient;
-import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.server.ReloadResult;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.TestCertificates;
@@ -39,7 +38,6 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import tools.jackson.databind.node.ObjectNode;
 
 /** Clients of followers, in a cluster with mutual TLS. */
 class ClusterForwardingTest {
@@ -117,10 +115,10 @@ class ClusterForwardingTest {
             assertThat(askFollower("PUT", path, "guest", body).statusCode()).isEqualTo(201);
             assertThat(askFollower("GET", path, "guest", "").body()).contains("\"durable\":true");
         }
-        ObjectNode command = ApiJson.object().put("command", "addresses");
-        assertThat(AdminSocketClient.request(cluster.data("b"), command, TIMEOUT).toString()).contains("http17");
-        assertThatThrownBy(() -> AdminSocketClient.request(cluster.data("b"), command.put("command", "x"), TIMEOUT))
-                .hasMessageContaining("unknown command 'x'");
+        assertThat(AdminSocketClient.request(cluster.data("b"), "GET", "/api/addresses", null).json().toString())
+                .contains("http17");
+        assertThat(AdminSocketClient.request(cluster.data("b"), "GET", "/api/x", null).status()).isEqualTo(404);
+        assertThat(askFollower("POST", "/api/internal/configuration", "guest", "{}").statusCode()).isEqualTo(404);
         assertThatThrownBy(cluster.node("b")::counters).hasMessageContaining("the leader is a");
     }
 

@@ -1,6 +1,5 @@
 package io.sluicemq.crash.cluster;
 
-import io.sluicemq.management.AdminRequestFailedException;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminSocketUnreachableException;
 import io.sluicemq.testkit.ChildJvm;
@@ -21,7 +20,6 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.JsonNodeFactory;
-import tools.jackson.databind.node.ObjectNode;
 
 /** Three {@code sluicemq serve} processes that reach each other through a {@link PartitionableNetwork}. */
 final class ClusterProcesses implements AutoCloseable {
@@ -174,11 +172,16 @@ final class ClusterProcesses implements AutoCloseable {
 
     /** Does what {@code sluicemq cluster ACTION SUBJECT} does on a node, and throws if that fails. */
     JsonNode admin(String node, String action, String subject) throws IOException {
-        ObjectNode request = JsonNodeFactory.instance.objectNode();
-        request.put("command", "cluster").put("action", action).put("node", subject);
         try {
-            return AdminSocketClient.request(data(node), request, TIMEOUT);
-        } catch (AdminSocketUnreachableException | AdminRequestFailedException e) {
+            AdminSocketClient.Response response = action.equals("status")
+                    ? AdminSocketClient.request(data(node), "GET", "/api/cluster", null)
+                    : AdminSocketClient.request(data(node), "POST", "/api/cluster/" + action,
+                            JsonNodeFactory.instance.objectNode().put("node", subject));
+            if (!response.isSuccess()) {
+                throw new IOException(response.reason());
+            }
+            return response.json();
+        } catch (AdminSocketUnreachableException e) {
             throw new IOException(e.getMessage(), e);
         }
     }

@@ -3,6 +3,7 @@ package io.sluicemq.cli.admin;
 import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.UnitFormat;
 import java.util.List;
@@ -52,13 +53,32 @@ public final class BridgeCommand extends CommandGroup {
         @Override
         public Integer call() {
             return socket.isSelected(broker)
-                    ? socket.run(() -> print(socket.request("release", Map.of("name", name))))
-                    : broker.run(api -> print(api.post(
-                            HttpApiClient.path("links", api.virtualHost(), name, "release"), JsonYamlCodec.object())));
+                    ? socket.run(api -> release(api, virtualHostsOfLink(api)))
+                    : broker.run(api -> release(api, List.of(api.virtualHost())));
         }
 
-        private int print(JsonNode response) {
-            String count = UnitFormat.count(response.path("released").asLong(), "in-doubt message");
+        /** The admin socket has no default virtual host. */
+        private List<String> virtualHostsOfLink(HttpApiClient api) {
+            List<String> hosts = api.list(HttpApiClient.path("links"), Map.of("name", name), Long.MAX_VALUE).items()
+                    .stream()
+                    .filter(link -> link.path("name").asString().equals(name))
+                    .map(link -> link.path("vhost").asString())
+                    .distinct()
+                    .toList();
+            if (hosts.isEmpty()) {
+                throw new RequestFailedException(404, "no bridge or federation '" + name + "'");
+            }
+            return hosts;
+        }
+
+        private int release(HttpApiClient api, List<String> virtualHosts) {
+            long released = 0;
+            for (String host : virtualHosts) {
+                String path = HttpApiClient.path("links", host, name, "release");
+                released += api.post(path, JsonYamlCodec.object()).path("released").asLong();
+            }
+            JsonNode response = JsonYamlCodec.object().put("released", released);
+            String count = UnitFormat.count(released, "in-doubt message");
             output.print(response, () -> List.of("Released " + count + "."));
             return 0;
         }

@@ -9,11 +9,9 @@ import io.sluicemq.cli.text.TextTable;
 import io.sluicemq.cli.text.TextTable.Column;
 import io.sluicemq.cli.text.UnitFormat;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import java.util.function.BiFunction;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -63,25 +61,20 @@ public final class ClusterCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            if (socket.isSelected(broker) || (!broker.isSpecified() && socket.socketExists())) {
-                return socket.run(() -> execute((action, query) -> {
-                    Map<String, String> request = new HashMap<>(query);
-                    request.put("action", action);
-                    return socket.request("cluster", request);
-                }));
-            }
-            return broker.run(api -> execute((action, query) -> switch (action) {
-                case "status" -> api.get(HttpApiClient.path("cluster"));
-                case "can-stop", "operation" -> api.get(HttpApiClient.path("cluster", action), query);
-                default -> api.post(HttpApiClient.path("cluster", action), JsonYamlCodec.object().put("node", node));
-            }));
+            return socket.runIfAvailable(broker, this::execute);
         }
 
-        private int execute(BiFunction<String, Map<String, String>, JsonNode> request) {
-            JsonNode response = request.apply(spec.name(), node == null ? Map.of() : Map.of("node", node));
+        private int execute(HttpApiClient api) {
+            String path = HttpApiClient.path("cluster", spec.name());
+            JsonNode response = switch (spec.name()) {
+                case "status" -> api.get(HttpApiClient.path("cluster"));
+                case "can-stop" -> api.get(path, node == null ? Map.of() : Map.of("node", node));
+                default -> api.post(path, JsonYamlCodec.object().put("node", node));
+            };
             while (response.has("operation")) {
                 spec.commandLine().getErr().println("The change is in progress; it continues if this command stops.");
-                response = request.apply("operation", Map.of("id", response.path("operation").asString()));
+                response = api.get(HttpApiClient.path("cluster", "operation"),
+                        Map.of("id", response.path("operation").asString()));
             }
             return print(response);
         }

@@ -15,7 +15,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
@@ -125,7 +124,7 @@ public final class ListResourcesCommand implements Callable<Integer> {
                     "--data is supported only for listing addresses and links");
         }
         allHosts = true;
-        return socket.run(() -> print(paged(query -> socket.request(kind.plural(), query)), ""));
+        return socket.run(this::get);
     }
 
     private int get(HttpApiClient api) {
@@ -140,7 +139,7 @@ public final class ListResourcesCommand implements Callable<Integer> {
         }
         String path = allHosts ? kind.listPath() : kind.listPath(api.virtualHost());
         return kind.isPaged()
-                ? print(paged(query -> api.get(path, query)), allHosts ? "" : " in virtual host " + api.virtualHost())
+                ? print(paged(api, path), allHosts ? "" : " in virtual host " + api.virtualHost())
                 : print(unpaged(api, maxRows()), "");
     }
 
@@ -160,7 +159,7 @@ public final class ListResourcesCommand implements Callable<Integer> {
         return 0;
     }
 
-    private HttpApiClient.ListResult paged(Function<Map<String, String>, JsonNode> fetch) {
+    private HttpApiClient.ListResult paged(HttpApiClient api, String path) {
         Map<String, String> query = new LinkedHashMap<>();
         if (filter != null) {
             query.put("name", filter);
@@ -173,7 +172,7 @@ public final class ListResourcesCommand implements Callable<Integer> {
             query.put("sort_reverse", "true");
         }
         try {
-            return HttpApiClient.paginate(fetch, query, maxRows());
+            return api.list(path, query, maxRows());
         } catch (RequestFailedException e) {
             throw sort != null && e.getMessage().startsWith("sort is '") ? noSuchColumn(e) : e;
         }

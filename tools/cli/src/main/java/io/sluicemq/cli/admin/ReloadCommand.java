@@ -1,14 +1,17 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
+import io.sluicemq.cli.text.JsonYamlCodec;
 import java.io.PrintWriter;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * {@code sluicemq reload}: reloads the configuration file of a local broker.
@@ -40,7 +43,21 @@ public final class ReloadCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        return socket.run(() -> print(socket.request("reload", Map.of())));
+        return socket.run(api -> print(reload(api)));
+    }
+
+    /** Returns the result, or the {@code problems} of an invalid file. */
+    private static JsonNode reload(HttpApiClient api) {
+        try {
+            return api.post(HttpApiClient.path("reload"), JsonYamlCodec.object());
+        } catch (RequestFailedException e) {
+            if (e.status() != 400) {
+                throw e;
+            }
+            ObjectNode response = JsonYamlCodec.object();
+            e.getMessage().lines().forEach(response.putArray("problems")::add);
+            return response;
+        }
     }
 
     private int print(JsonNode response) {

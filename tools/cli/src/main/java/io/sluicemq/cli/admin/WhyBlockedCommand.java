@@ -74,9 +74,7 @@ public final class WhyBlockedCommand implements Callable<Integer> {
             query.put("since", validSince());
         }
         String path = since == null ? HttpApiClient.path("why") : HttpApiClient.path("why", "history");
-        return socket.isSelected(broker) || (!broker.isSpecified() && socket.socketExists())
-                ? socket.run(() -> print(socket.request(since == null ? "why" : "episodes", query)))
-                : broker.run(api -> print(api.get(path, query)));
+        return socket.runIfAvailable(broker, api -> print(api.get(path, query)));
     }
 
     private String validSince() {

@@ -63,8 +63,13 @@ public final class BrokerConnectionOptions {
 
     /** Runs {@code work} with a client, reports any failure, and returns the exit code. */
     public int run(ToIntFunction<HttpApiClient> work) {
+        return run(spec, new HttpApiClient(config()), work);
+    }
+
+    /** Like {@link #run(ToIntFunction)}, with any client, which it closes. */
+    public static int run(CommandSpec spec, HttpApiClient api, ToIntFunction<HttpApiClient> work) {
         PrintWriter err = spec.commandLine().getErr();
-        try (HttpApiClient api = new HttpApiClient(config())) {
+        try (api) {
             return work.applyAsInt(api);
         } catch (RequestFailedException e) {
             err.println(spec.qualifiedName() + ": " + TerminalEscaper.escape(e.getMessage()));

@@ -1,6 +1,9 @@
 package io.sluicemq.cli.http;
 
 import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.management.AdminSocketClient;
+import io.sluicemq.management.AdminSocketClient.Response;
+import io.sluicemq.management.AdminSocketUnreachableException;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URI;
@@ -14,6 +17,7 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.net.http.HttpTimeoutException;
 import java.nio.channels.UnresolvedAddressException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.security.cert.CertPathBuilderException;
 import java.security.cert.CertPathValidatorException;
 import java.security.cert.CertificateException;
@@ -23,14 +27,13 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Function;
 import javax.net.ssl.SSLException;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 
 /**
- * A blocking client for the HTTP API. Requests throw {@link RequestFailedException} on an error response and {@link BrokerUnreachableException}
- * on an I/O failure. Not thread-safe.
+ * A blocking client for the HTTP API, over TCP or the admin socket. Requests throw {@link RequestFailedException} on an
+ * error response and {@link BrokerUnreachableException} if a URL cannot be reached. Not thread-safe.
  */
 public final class HttpApiClient implements AutoCloseable {
 
@@ -41,11 +44,23 @@ public final class HttpApiClient implements AutoCloseable {
 
     private static final int MAX_PAGE_SIZE = 500;
 
+    /** The data directory with the admin socket, in which case the other fields are null. Null for a URL. */
+    private final Path data;
+
     private final HttpClientConfig config;
     private final String authorization;
     private final HttpClient client;
 
+    /** Creates a client for the admin socket, which has no login and no default virtual host. */
+    public HttpApiClient(Path data) {
+        this.data = data;
+        this.config = null;
+        this.authorization = null;
+        this.client = null;
+    }
+
     public HttpApiClient(HttpClientConfig config) {
+        this.data = null;
         this.config = config;
         HttpClient.Builder builder = HttpClient.newBuilder()
                 .version(HttpClient.Version.HTTP_1_1)
@@ -103,9 +118,7 @@ public final class HttpApiClient implements AutoCloseable {
 
     /** Sends a PUT and returns whether it created the resource. */
     public boolean create(String path, JsonNode body) {
-        HttpResponse<byte[]> response = exchange(request("PUT", path, body, Map.of()));
-        parse(response);
-        return response.statusCode() == CREATED;
+        return call("PUT", path, body, Map.of()).status() == CREATED;
     }
 
     public JsonNode post(String path, JsonNode body) {
@@ -125,12 +138,6 @@ public final class HttpApiClient implements AutoCloseable {
 
     /** Fetches up to {@code max} items of a paginated list. */
     public ListResult list(String path, Map<String, String> query, long max) {
-        return paginate(page -> get(path, page), query, max);
-    }
-
-    /** Like {@link #list}, with a function that fetches the page for a query. */
-    public static ListResult paginate(
-            Function<Map<String, String>, JsonNode> fetch, Map<String, String> query, long max) {
         List<JsonNode> found = new ArrayList<>();
         long filtered = 0;
         for (long page = 1, pages = 1; page <= pages && found.size() < max; page++) {
@@ -141,7 +148,7 @@ public final class HttpApiClient implements AutoCloseable {
             all.put("page_size", Long.toString(size));
             JsonNode response;
             try {
-                response = fetch.apply(all);
+                response = get(path, all);
             } catch (RequestFailedException e) {
                 if (page > 1 && e.status() == 400 && e.getMessage().contains("out of range")) {
                     break; // the list shrank between requests
@@ -163,7 +170,33 @@ public final class HttpApiClient implements AutoCloseable {
     public record ListResult(List<JsonNode> items, long total) {}
 
     private JsonNode send(String method, String path, JsonNode body, Map<String, String> headers) {
-        return parse(exchange(request(method, path, body, headers)));
+        return call(method, path, body, headers).json();
+    }
+
+    private Response call(String method, String path, JsonNode body, Map<String, String> headers) {
+        Response response = data == null
+                ? parse(exchange(request(method, path, body, headers)))
+                : callAdminSocket(method, path, body, headers);
+        if (response.isSuccess()) {
+            return response;
+        }
+        throw new RequestFailedException(response.status(), switch (response.status()) {
+            case 401 -> "authentication failed for user '" + config.user() + "' at " + config.url() + " ("
+                    + response.reason() + "): check --user and the password (SLUICEMQ_PASSWORD, --password-file)";
+            case 403 -> "permission denied: " + response.reason();
+            default -> response.reason();
+        });
+    }
+
+    private Response callAdminSocket(String method, String path, JsonNode body, Map<String, String> headers) {
+        if (!headers.isEmpty()) {
+            throw new IllegalArgumentException("the admin socket's client sends no additional headers");
+        }
+        try {
+            return AdminSocketClient.request(data, method, path, body);
+        } catch (AdminSocketUnreachableException e) {
+            throw new RequestFailedException(503, e.getMessage());
+        }
     }
 
     private HttpRequest request(String method, String path, JsonNode body, Map<String, String> headers) {
@@ -246,33 +279,24 @@ public final class HttpApiClient implements AutoCloseable {
         return scheme + url.substring(url.indexOf(':'));
     }
 
-    private JsonNode parse(HttpResponse<byte[]> response) {
+    private Response parse(HttpResponse<byte[]> response) {
         int status = response.statusCode();
         if (status == 204 || response.body().length == 0 && status < 300) {
-            return JsonYamlCodec.object();
+            return new Response(status, JsonYamlCodec.object());
         }
-        JsonNode json;
         try {
-            json = JsonYamlCodec.read(response.body());
+            return new Response(status, JsonYamlCodec.read(response.body()));
         } catch (JacksonException e) {
             throw new RequestFailedException(status,
                     "the server at " + config.url() + " is not SluiceMQ: HTTP " + status
                             + " response is not JSON");
         }
-        if (status < 300) {
-            return json;
-        }
-        String reason = json.path("reason").asString(json.path("error").asString("HTTP " + status));
-        throw new RequestFailedException(status, switch (status) {
-            case 401 -> "authentication failed for user '" + config.user() + "' at " + config.url() + " (" + reason
-                    + "): check --user and the password (SLUICEMQ_PASSWORD, --password-file)";
-            case 403 -> "permission denied: " + reason;
-            default -> reason;
-        });
     }
 
     @Override
     public void close() {
-        client.shutdownNow();
+        if (client != null) {
+            client.shutdownNow();
+        }
     }
 }

@@ -12,7 +12,9 @@ import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.cli.text.UnitFormat;
 import io.sluicemq.management.AdminSocket;
+import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.flow.AddressReport;
+import io.sluicemq.management.http.route.ApiResponse;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -20,7 +22,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -45,13 +47,13 @@ class AdminCommandsIT {
 
     private final StringWriter out = new StringWriter();
     private final StringWriter err = new StringWriter();
-    private final List<ObjectNode> requests = new ArrayList<>();
-    private CompletableFuture<ObjectNode> response = new CompletableFuture<>();
+    private final List<HttpApi.Request> requests = new CopyOnWriteArrayList<>();
+    private volatile ApiResponse response;
     private AdminSocket socket;
 
     @BeforeEach
     void open() throws IOException {
-        socket = AdminSocket.open(directory, request -> {
+        socket = AdminSocket.open(directory, () -> request -> {
             requests.add(request);
             return response;
         });
@@ -107,7 +109,8 @@ class AdminCommandsIT {
                 "exchange news in virtual host /: no producers blocked",
                 "  usage: 2.0 KiB, 10 of 10 messages; policy ring",
                 "  1 message dropped so far");
-        assertThat(requests).containsExactly(JSON.createObjectNode().put("command", "why"));
+        assertThat(requests).extracting(each -> each.method() + " " + each.rawPath() + " " + each.query())
+                .containsExactly("GET /api/why {}");
     }
 
     @Test
@@ -120,14 +123,14 @@ class AdminCommandsIT {
         assertThat(out.toString().lines()).containsExactly(
                 "No producer is blocked and no address is full.",
                 "No address or blocked connection matches 'orders'.");
-        assertThat(requests.getLast().get("subject").asString()).isEqualTo("orders");
+        assertThat(requests.getLast().query().get("subject")).isEqualTo("orders");
     }
 
     @Test
     void shouldNameTheLargestHolders() {
         var alarm = new ResourceAlarmView("no memory", 4_230, "producers of the largest holders", true, false);
         var holder = new ResourceHolderView("/", 1 << 20, "queue 'q'");
-        response.complete(new AddressReport(List.of(), 0, alarm, List.of(holder)).toJson());
+        response = ApiResponse.of(new AddressReport(List.of(), 0, alarm, List.of(holder)).toJson());
 
         assertThat(run(new WhyBlockedCommand())).isZero();
 
@@ -138,7 +141,7 @@ class AdminCommandsIT {
     @Test
     void shouldReportResourceAlarm() {
         var alarm = new ResourceAlarmView("messages take more memory than the budget of 19 MiB", 4_230);
-        response.complete(new AddressReport(List.of(), 0, alarm).toJson());
+        response = ApiResponse.of(new AddressReport(List.of(), 0, alarm).toJson());
 
         assertThat(run(new WhyBlockedCommand())).isZero();
         assertThat(run(new WhyBlockedCommand(), "orders")).isZero();
@@ -253,7 +256,7 @@ class AdminCommandsIT {
         ObjectNode node = JSON.createObjectNode().put("file", "a.yaml");
         node.putArray("applied").add("address-settings");
         node.putArray("needRestart").add("limits.heartbeat").add("users");
-        response.complete(node);
+        response = ApiResponse.of(node);
 
         assertThat(run(new ReloadCommand())).isZero();
 
@@ -264,9 +267,7 @@ class AdminCommandsIT {
 
     @Test
     void shouldExitWith2OnInvalidConfiguration() {
-        ObjectNode node = JSON.createObjectNode();
-        node.putArray("problems").add("a.yaml:1:1: unknown key 'x'").add("a.yaml:2:1: unknown key 'y'");
-        response.complete(node);
+        response = ApiResponse.error(400, "bad_request", "a.yaml:1:1: unknown key 'x'\na.yaml:2:1: unknown key 'y'");
 
         assertThat(run(new ReloadCommand())).isEqualTo(2);
 
@@ -280,8 +281,7 @@ class AdminCommandsIT {
 
     @Test
     void shouldExitWith1WhenRequestFailsOrBrokerIsDown() {
-        response.completeExceptionally(
-                new IllegalStateException("this broker was started without a configuration file"));
+        response = ApiResponse.error(409, "conflict", "this broker was started without a configuration file");
         assertThat(run(new ReloadCommand())).isEqualTo(1);
         socket.close();
         assertThat(run(new WhyBlockedCommand())).isEqualTo(1);
@@ -321,7 +321,7 @@ class AdminCommandsIT {
         // Serves as both a why response and a page of addresses.
         ObjectNode node = new AddressReport(List.of(states), 0, null).toJson();
         node.set("items", node.get("addresses"));
-        response.complete(node);
+        response = ApiResponse.of(node);
     }
 
     private int run(Callable<Integer> command, String... arguments) {

@@ -1,0 +1,79 @@
+package io.sluicemq.server;
+
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.UserChangeException;
+import io.sluicemq.cluster.ClusterDirectory;
+import io.sluicemq.management.http.LeaderForwarder;
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.users.UserEdit;
+import io.sluicemq.server.users.UsersFileEditor;
+import java.util.ArrayList;
+import java.util.List;
+import tools.jackson.databind.node.ObjectNode;
+
+/** The routes that only the admin socket serves. A follower forwards the changes to the leader. */
+record InternalHttpRoutes(BrokerRuntime runtime) {
+
+    private static final String CONFIGURATION_PATH = "/api/internal/configuration";
+
+    List<HttpRoute> routes() {
+        return List.of(
+                HttpRoute.get(UsersFileEditor.USERS_FILE_PATH, AdminRole.ADMINISTRATOR, "The path of the users file",
+                        _ -> usersFile()),
+                HttpRoute.post(UsersFileEditor.EDIT_PATH, AdminRole.ADMINISTRATOR, "Changes a user", "a `UserEdit`",
+                        this::editUser),
+                HttpRoute.post(CONFIGURATION_PATH, AdminRole.ADMINISTRATOR, "Replaces the cluster's configuration",
+                        "`configuration`, `actor`", this::configure));
+    }
+
+    private ApiResponse usersFile() {
+        return ApiResponse.of(ApiJson.object().put("file", runtime.users().file().toAbsolutePath().toString()));
+    }
+
+    private ApiResponse editUser(ApiRequest call) {
+        boolean member = ClusterDirectory.isMember(runtime.config().data());
+        if (member) {
+            runtime.requireServing();
+        }
+        try {
+            runtime.users().apply(UserEdit.fromJson(call.json()), "sluicemq user, the admin socket", member);
+        } catch (UserChangeException e) {
+            throw e.getCause() instanceof ConfigException
+                    ? ApiException.badRequest(e.getMessage())
+                    : ApiException.of(e);
+        }
+        return ApiResponse.of(204);
+    }
+
+    /** Sends a follower's reloaded configuration to the leader, and updates the two lists of keys. */
+    static void reconfigureLeader(
+            LeaderForwarder leader, ObjectNode configuration, String actor, List<String> applied,
+            List<String> needRestart) {
+        ObjectNode response = leader.post(
+                CONFIGURATION_PATH, ApiJson.object().put("actor", actor).set("configuration", configuration));
+        response.path("applied").forEach(each -> applied.add(each.asString()));
+        response.path("needRestart").forEach(each -> needRestart.add(each.asString()));
+    }
+
+    private ApiResponse configure(ApiRequest call) {
+        ObjectNode request = ApiJson.read(call.body()); // a configuration can exceed the token limit of other requests
+        if (!(request.path("configuration") instanceof ObjectNode configuration)) {
+            throw ApiException.badRequest("configuration is missing from the request");
+        }
+        List<String> applied = new ArrayList<>();
+        List<String> needRestart = new ArrayList<>();
+        ApiException.run(() -> {
+            runtime.settings().reconfigure(configuration, request.path("actor").asString(), applied, needRestart);
+            applied.addAll(runtime.requireServing().declare(runtime.effectiveConfig()));
+        });
+        ObjectNode response = ApiJson.object();
+        applied.forEach(response.putArray("applied")::add);
+        needRestart.forEach(response.putArray("needRestart")::add);
+        return ApiResponse.of(response);
+    }
+}
