@@ -1,12 +1,12 @@
 package io.sluicemq.server;
 
 import io.sluicemq.base.option.ConfigProblem;
-import io.sluicemq.server.config.ConfigException;
 import io.sluicemq.server.config.ConfigKeyExplainer;
-import io.sluicemq.server.config.ConfigSchemaWriter;
 import io.sluicemq.server.config.EffectiveConfigWriter;
 import io.sluicemq.server.config.ServerConfigKeys;
-import io.sluicemq.server.config.YamlConfigReader;
+import io.sluicemq.server.config.format.ConfigException;
+import io.sluicemq.server.config.format.ConfigSchemaWriter;
+import io.sluicemq.server.config.format.YamlConfigReader;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;

@@ -9,7 +9,7 @@ import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
-import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.users.UserEdit;
 import io.sluicemq.server.users.UsersFileEditor;
 import java.util.ArrayList;

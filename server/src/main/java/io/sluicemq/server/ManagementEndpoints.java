@@ -14,7 +14,7 @@ import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.metrics.HealthHttpRoutes;
 import io.sluicemq.management.metrics.MetricsHttpRoutes;
 import io.sluicemq.management.metrics.RabbitMqHealthHttpRoutes;
-import io.sluicemq.server.config.HttpConfig;
+import io.sluicemq.server.config.listener.HttpConfig;
 import io.sluicemq.transport.TlsServerContext;
 import java.io.IOException;
 import java.nio.file.Path;

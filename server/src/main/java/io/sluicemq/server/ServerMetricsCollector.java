@@ -9,7 +9,7 @@ import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.PolicyMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ReadDelayMetrics;
 import io.sluicemq.api.bridge.BridgeStatus;
-import io.sluicemq.server.config.PolicyMapper;
+import io.sluicemq.server.config.declaration.PolicyMapper;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.Journal.SegmentUsage;
 import io.sluicemq.transport.ListenerCounters;

@@ -11,15 +11,15 @@ import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.server.config.ConfigException;
-import io.sluicemq.server.config.DeclaredTopology;
-import io.sluicemq.server.config.PolicyMapper;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
-import io.sluicemq.server.config.SettingOverrides;
-import io.sluicemq.server.config.SharedConfiguration;
-import io.sluicemq.server.config.StoredSettings;
-import io.sluicemq.server.config.VhostConfigKeys;
+import io.sluicemq.server.config.address.VhostConfigKeys;
+import io.sluicemq.server.config.declaration.DeclaredTopology;
+import io.sluicemq.server.config.declaration.PolicyMapper;
+import io.sluicemq.server.config.format.ConfigException;
+import io.sluicemq.server.config.stored.SettingOverrides;
+import io.sluicemq.server.config.stored.SharedConfiguration;
+import io.sluicemq.server.config.stored.StoredSettings;
 import io.sluicemq.store.replica.Epoch;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -287,7 +287,7 @@ final class SharedSettings {
     private void limitVirtualHost(StoredSettings stored, String name, String key, Optional<Long> max) {
         requireVirtualHost(stored, name);
         Option<Long> option = SettingOverrides.hostLimit(key);
-        String value = max.map(each -> option.type().format(SettingOverrides.parse(option, each.toString())))
+        String value = max.map(each -> option.type().format(option.parseArgument(each.toString())))
                 .orElse(SettingOverrides.UNLIMITED);
         if (max.isPresent()
                 && List.of(VhostConfigKeys.HOST_MAX_SIZE_BYTES, VhostConfigKeys.HOST_MAX_SIZE_MESSAGES).contains(option)
@@ -321,7 +321,7 @@ final class SharedSettings {
         if (!hasVirtualHost(stored, name) && configuredOnly + stored.virtualHosts().size() >= MAX_VIRTUAL_HOSTS) {
             throw new IllegalStateException("the limit of " + MAX_VIRTUAL_HOSTS + " virtual hosts is reached");
         }
-        stored.virtualHosts().put(SettingOverrides.parse(VhostConfigKeys.HOST_NAME, name), metadata);
+        stored.virtualHosts().put(VhostConfigKeys.HOST_NAME.parseArgument(name), metadata);
     }
 
     synchronized List<String> check(SettingDefinitions definitions) {

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.cluster.ClusterOptions;
 import io.sluicemq.server.config.ClusterConfig;
-import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.config.format.ConfigException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -171,6 +171,15 @@ public final class Option<T> implements ConfigEntry {
         }
     }
 
+    /** Like {@link #parse}, for a value of a request; throws {@link IllegalArgumentException} if it is invalid. */
+    public T parseArgument(String text) {
+        try {
+            return parse(text);
+        } catch (InvalidOptionValueException e) {
+            throw new IllegalArgumentException(key + " cannot be " + text + ": expected " + e.expected(), e);
+        }
+    }
+
     /** Validates and returns a value that was set programmatically. */
     public T check(@Nullable T value) throws InvalidOptionValueException {
         try {

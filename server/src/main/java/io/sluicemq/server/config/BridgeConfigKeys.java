@@ -8,6 +8,8 @@ import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
+import io.sluicemq.server.config.listener.ListenerConfigKeys;
+import io.sluicemq.server.config.user.UserConfigKeys;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;

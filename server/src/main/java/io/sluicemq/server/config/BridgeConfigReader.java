@@ -11,6 +11,8 @@ import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
+import io.sluicemq.server.config.format.ConfigException;
+import io.sluicemq.server.config.listener.TlsConfig;
 import io.sluicemq.transport.PemFiles;
 import io.sluicemq.transport.TlsFileException;
 import java.io.IOException;

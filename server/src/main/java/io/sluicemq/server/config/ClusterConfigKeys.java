@@ -4,6 +4,7 @@ import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
+import io.sluicemq.server.config.listener.ListenerConfigKeys;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.stream.Stream;

@@ -7,6 +7,7 @@ import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.Option;
+import io.sluicemq.server.config.format.ConfigException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

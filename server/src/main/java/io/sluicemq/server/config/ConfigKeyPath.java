@@ -9,6 +9,7 @@ import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
+import io.sluicemq.server.config.format.YamlConfigReader;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

@@ -7,6 +7,8 @@ import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
+import io.sluicemq.server.config.format.YamlFormatter;
+import io.sluicemq.server.config.listener.ListenerConfigKeys;
 import java.util.List;
 import java.util.Map;
 

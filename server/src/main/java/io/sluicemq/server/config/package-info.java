@@ -1,5 +1,6 @@
 /**
- * Broker configuration: the option declarations ({@link io.sluicemq.server.config.ServerConfigKeys}), the YAML reader, and
- * the validated result ({@link io.sluicemq.server.config.ServerConfig}).
+ * Broker configuration: the root of the option declarations ({@link io.sluicemq.server.config.ServerConfigKeys}) and
+ * the validated result ({@link io.sluicemq.server.config.ServerConfig}). Each subpackage has the keys and the reader of
+ * one subject.
  */
 package io.sluicemq.server.config;

@@ -1,6 +1,6 @@
 package io.sluicemq.server.data;
 
-import io.sluicemq.server.config.UserConfigKeys;
+import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.store.JournalInspector;
 import io.sluicemq.store.disk.DurableFiles;
 import java.io.IOException;

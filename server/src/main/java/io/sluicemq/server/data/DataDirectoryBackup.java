@@ -1,8 +1,8 @@
 package io.sluicemq.server.data;
 
-import io.sluicemq.server.config.ConfigException;
-import io.sluicemq.server.config.StoredSettings;
-import io.sluicemq.server.config.UserConfigKeys;
+import io.sluicemq.server.config.format.ConfigException;
+import io.sluicemq.server.config.stored.StoredSettings;
+import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.server.users.UsersFile;
 import io.sluicemq.store.JournalBackup;
 import io.sluicemq.store.disk.DurableFiles;

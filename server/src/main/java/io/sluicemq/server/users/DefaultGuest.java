@@ -3,7 +3,7 @@ package io.sluicemq.server.users;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.server.config.ServerConfig;
-import io.sluicemq.server.config.UserConfig;
+import io.sluicemq.server.config.user.UserConfig;
 import java.util.Collection;
 import java.util.List;
 import java.util.function.Function;

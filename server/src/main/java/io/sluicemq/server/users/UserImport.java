@@ -5,7 +5,7 @@ import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.api.users.UserDefinition;
 import io.sluicemq.security.HashedPassword;
-import io.sluicemq.server.config.UserConfig;
+import io.sluicemq.server.config.user.UserConfig;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -5,6 +5,10 @@ import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.Option;
+import io.sluicemq.server.config.declaration.DeclarationConfigKeys;
+import io.sluicemq.server.config.format.YamlFormatter;
+import io.sluicemq.server.config.listener.ListenerConfigKeys;
+import io.sluicemq.server.config.user.UserConfigKeys;
 import java.util.List;
 
 /** Generates the sample configuration file, in which every option is documented and commented out. */

@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.server.config.format.YamlConfigReader;
+import io.sluicemq.server.config.stored.SharedConfiguration;
+import io.sluicemq.server.config.stored.StoredSettings;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

@@ -9,6 +9,8 @@ import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
+import io.sluicemq.server.config.format.ConfigException;
+import io.sluicemq.server.config.format.YamlConfigReader;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.server.SluiceMQ;
-import io.sluicemq.server.config.HttpConfigKeys;
 import io.sluicemq.server.config.LimitConfigKeys;
+import io.sluicemq.server.config.listener.HttpConfigKeys;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.Socket;

@@ -13,7 +13,7 @@ import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.StartupException;
-import io.sluicemq.server.config.StoredSettings;
+import io.sluicemq.server.config.stored.StoredSettings;
 import io.sluicemq.server.data.DataDirectoryBackup;
 import java.io.IOException;
 import java.io.PrintWriter;

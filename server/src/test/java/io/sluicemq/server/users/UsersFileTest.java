@@ -10,7 +10,7 @@ import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
-import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.config.format.ConfigException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

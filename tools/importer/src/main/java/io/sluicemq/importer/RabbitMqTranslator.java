@@ -1,8 +1,8 @@
 package io.sluicemq.importer;
 
 import io.sluicemq.api.users.PermissionPatterns;
-import io.sluicemq.server.config.PolicyMapper;
 import io.sluicemq.importer.ImportNote.Kind;
+import io.sluicemq.server.config.declaration.PolicyMapper;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -8,7 +8,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.DefaultSaslConfig;
 import io.sluicemq.server.ReloadResult;
 import io.sluicemq.server.SluiceMQ;
-import io.sluicemq.server.config.ConfigException;
+import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;

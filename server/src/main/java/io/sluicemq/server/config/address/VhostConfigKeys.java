@@ -1,0 +1,58 @@
+package io.sluicemq.server.config.address;
+
+import io.sluicemq.base.option.ConfigSection;
+import io.sluicemq.base.option.ConfigSectionList;
+import io.sluicemq.base.option.NameOptionType;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.base.option.OptionType;
+
+/** Declares the {@code virtual-host-limits} options. */
+public final class VhostConfigKeys {
+
+    public static final Option<String> HOST_NAME =
+            Option.of("name", NameOptionType.NAME, "The virtual host, one of `virtual-hosts`.").required()
+                    .example("/");
+
+    public static final Option<Long> HOST_MAX_SIZE_BYTES = Option.of(
+            "max-size-bytes",
+            OptionType.SIZE,
+            "Maximum total size of the messages in the virtual host. Producers are blocked beyond it.")
+            .atLeast(1L)
+            .example("1GiB");
+
+    public static final Option<Long> HOST_MAX_SIZE_MESSAGES = Option.of(
+            "max-size-messages",
+            OptionType.LONG,
+            "Maximum number of messages in the virtual host. Producers are blocked beyond it.")
+            .withUnit("messages")
+            .atLeast(1L)
+            .example("1000000");
+
+    public static final Option<Long> HOST_MAX_CONNECTIONS = Option.of(
+            "max-connections", OptionType.LONG, "Maximum connections to the virtual host.")
+            .withUnit("connections")
+            .atLeast(0L)
+            .example("1000");
+
+    public static final Option<Long> HOST_MAX_QUEUES = Option.of(
+            "max-queues", OptionType.LONG, "Maximum number of queues. Lowering it does not delete queues.")
+            .withUnit("queues")
+            .atLeast(0L)
+            .example("10000");
+
+    public static final Option<Long> HOST_MAX_MESSAGE_SIZE = Option.of(
+            "max-message-size",
+            OptionType.SIZE,
+            "Maximum message size in the virtual host. `limits.max-message-size` also applies.")
+            .atLeast(1L)
+            .example("1MiB");
+
+    public static final ConfigSectionList VIRTUAL_HOST_LIMITS = new ConfigSectionList(
+            "virtual-host-limits",
+            "Limits by virtual host. Reloadable, but a host's first total size or message limit requires a restart.",
+            HOST_NAME,
+            new ConfigSection("HOST", "One virtual host.", HOST_NAME, HOST_MAX_SIZE_BYTES, HOST_MAX_SIZE_MESSAGES,
+                    HOST_MAX_CONNECTIONS, HOST_MAX_QUEUES, HOST_MAX_MESSAGE_SIZE));
+
+    private VhostConfigKeys() {}
+}

@@ -1,0 +1,23 @@
+package io.sluicemq.server.config.declaration;
+
+import io.sluicemq.api.admin.PolicyDefinition;
+import io.sluicemq.api.admin.TopologyDeclarations;
+import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.management.http.route.ApiException;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * One virtual host's entry in {@code declarations}.
+ *
+ * @param locations the source of each exchange, queue and binding
+ */
+public record DeclaredTopology(TopologyDeclarations resources, List<PolicyDefinition> policies,
+        Map<Object, ConfigLocation> locations) {
+
+    public ConfigProblem problem(TopologyDeclarations.Rejection rejection) {
+        return ConfigProblem.of(locations.get(rejection.spec()), DeclarationConfigKeys.DECLARATIONS.key(),
+                ApiException.describe(rejection.error()));
+    }
+}

@@ -1,0 +1,11 @@
+package io.sluicemq.server.config.listener;
+
+import io.sluicemq.base.option.HostPort;
+
+/** One listener. The name appears in logs and errors; {@code tls} is null for plain TCP. */
+public record ListenerConfig(String name, HostPort address, TlsConfig tls) {
+
+    public String scheme() {
+        return tls == null ? "amqp" : "amqps";
+    }
+}

@@ -1,0 +1,86 @@
+package io.sluicemq.server.config.listener;
+
+import io.sluicemq.base.option.ConfigSection;
+import io.sluicemq.base.option.ConfigSectionMap;
+import io.sluicemq.base.option.NameOptionType;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.base.option.OptionType;
+import io.sluicemq.transport.TlsServerContext;
+import java.nio.file.Path;
+import java.util.Set;
+
+/** Declares the {@code listeners} options and the TLS options shared with {@code http}. */
+public final class ListenerConfigKeys {
+
+    public static final Option<String> LISTENER_HOST = Option.of(
+            "host",
+            OptionType.STRING.where(
+                    "a host name or an address to listen on",
+                    host -> !host.isEmpty() && host.chars().noneMatch(c -> c <= ' ' || c == '/')),
+            "Host name or IPv4 or IPv6 address to listen on. `0.0.0.0` or `\"::\"` listens on all interfaces.")
+            .defaultsTo("127.0.0.1");
+
+    public static final Option<Integer> LISTENER_PORT = Option.of(
+            "port", OptionType.INT, "TCP port to listen on. 0 picks a free port.")
+            .between(0, 65535)
+            .defaultsTo(() -> 5672, "5672; 5671 with `tls`")
+            .example("5672");
+
+    /** The default of {@link #LISTENER_PORT} for TLS listeners. */
+    public static final int TLS_PORT = 5671;
+
+    public static final Option<Path> TLS_CERTIFICATE = Option.of(
+            "certificate",
+            OptionType.PATH,
+            "PEM file with the server certificate, followed by any intermediate certificates."
+                    + " A relative path is resolved against the working directory.")
+            .required()
+            .example("server.pem");
+
+    public static final Option<Path> TLS_KEY = Option.of(
+            "key",
+            OptionType.PATH,
+            "PEM file with the private key, in unencrypted PKCS#8 format.")
+            .required()
+            .example("server.key");
+
+    public static final Option<Path> TLS_CLIENT_CA = Option.of(
+            "client-ca",
+            OptionType.PATH,
+            "PEM file with the CA certificates trusted to issue client certificates.")
+            .example("clients.pem");
+
+    public static final Option<TlsServerContext.ClientAuth> TLS_CLIENT_AUTH = Option.of(
+            "client-auth",
+            OptionType.oneOf(TlsServerContext.ClientAuth.class),
+            "Client certificate authentication. `none`: not requested. `optional`: requested. `required`: clients"
+                    + " without one are rejected. A certificate issued by `client-ca` enables SASL EXTERNAL.")
+            .defaultsTo(TlsServerContext.ClientAuth.NONE)
+            .example("optional");
+
+    public static final Option<String> TLS_MIN_VERSION = Option.of(
+            "min-version",
+            OptionType.STRING.where("1.2 or 1.3", Set.of("1.2", "1.3")::contains),
+            "Minimum TLS version.")
+            .defaultsTo("1.2");
+
+    public static final ConfigSection LISTENER_TLS = new ConfigSection(
+            "tls",
+            "If present, the port accepts only TLS 1.2 or 1.3.",
+            TLS_CERTIFICATE,
+            TLS_KEY,
+            TLS_CLIENT_CA,
+            TLS_CLIENT_AUTH,
+            TLS_MIN_VERSION);
+
+    /** The name of the listener created when none is configured. */
+    public static final String DEFAULT_LISTENER = "amqp";
+
+    public static final ConfigSectionMap LISTENERS = new ConfigSectionMap(
+            "listeners",
+            "Listeners for client connections, by a name that appears in logs. Defaults to one listener, `amqp`.",
+            NameOptionType.NAME,
+            new ConfigSection("NAME", "One listener.", LISTENER_HOST, LISTENER_PORT, LISTENER_TLS));
+
+    private ListenerConfigKeys() {}
+}

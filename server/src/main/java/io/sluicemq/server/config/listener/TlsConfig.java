@@ -1,0 +1,16 @@
+package io.sluicemq.server.config.listener;
+
+import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.transport.TlsServerContext;
+import java.nio.file.Path;
+
+/** The values of {@link ListenerConfigKeys#LISTENER_TLS}; {@code clientCa} is null exactly if client-auth is none. */
+public record TlsConfig(Path certificate, Path key, Path clientCa, TlsServerContext.ClientAuth clientAuth,
+        TlsServerContext.Version minVersion) {
+
+    public static TlsServerContext.Version minVersion(ConfigValues section) {
+        return section.get(ListenerConfigKeys.TLS_MIN_VERSION).equals("1.3")
+                ? TlsServerContext.Version.V1_3
+                : TlsServerContext.Version.V1_2;
+    }
+}

@@ -1,0 +1,38 @@
+package io.sluicemq.server.config.user;
+
+import io.sluicemq.api.users.UserLimit;
+import io.sluicemq.api.users.UserLimits;
+import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.security.PermissionGrant;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/** Reads a user's permissions and limits from the configuration. */
+public final class PermissionsReader {
+
+    private PermissionsReader() {}
+
+    public static UserLimits limits(ConfigValues user) {
+        Map<UserLimit, Long> limits = new EnumMap<>(UserLimit.class);
+        UserConfigKeys.USER_LIMITS.forEach((limit, option) -> limits.put(limit, user.get(option)));
+        if (user.has(UserConfigKeys.STORED_MAX_KEPT_LINKS) && !user.has(UserConfigKeys.USER_MAX_SUSPENDED_LINKS)) {
+            limits.put(UserLimit.SUSPENDED_LINKS, user.get(UserConfigKeys.STORED_MAX_KEPT_LINKS));
+        }
+        return new UserLimits(limits);
+    }
+
+    /** Returns the grants by virtual host. The settings must already be validated. */
+    public static Map<String, PermissionGrant> read(ConfigValues user) {
+        Map<String, PermissionGrant> grants = new LinkedHashMap<>();
+        for (ConfigValues section : user.list(UserConfigKeys.USER_PERMISSIONS)) {
+            section.find(UserConfigKeys.PERMISSION_HOST)
+                    .ifPresent(host -> grants.put(
+                            host,
+                            PermissionGrant.of(
+                                    section.get(UserConfigKeys.CONFIGURE), section.get(UserConfigKeys.WRITE),
+                                    section.get(UserConfigKeys.READ))));
+        }
+        return grants;
+    }
+}

@@ -1,0 +1,65 @@
+package io.sluicemq.server.config.user;
+
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.VirtualHostPermissions;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.UserLimits;
+import io.sluicemq.security.HashedPassword;
+import io.sluicemq.security.PermissionGrant;
+import io.sluicemq.security.User;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * A user defined in the configuration.
+ *
+ * @param virtualHosts accessible virtual hosts; null for all, or for those named in {@code permissions}
+ * @param permissions grants by virtual host, with no access elsewhere; null for unrestricted access
+ * @param hash replaces the password if that is configured as a hash, or only on other cluster nodes; otherwise null
+ */
+public record UserConfig(
+        String name, String password, Set<String> virtualHosts, boolean loopbackOnly, Optional<AdminRole> role,
+        Map<String, PermissionGrant> permissions, UserLimits limits, boolean link, HashedPassword hash) {
+    public UserConfig(String name, String password, Set<String> virtualHosts, boolean loopbackOnly,
+            Optional<AdminRole> role, Map<String, PermissionGrant> permissions, UserLimits limits, boolean link) {
+        this(name, password, virtualHosts, loopbackOnly, role, permissions, limits, link, null);
+    }
+
+    /** Creates a user with all permissions. */
+    public UserConfig(String name, String password, Set<String> virtualHosts, boolean loopbackOnly) {
+        this(name, password, virtualHosts, loopbackOnly, Optional.empty(), null, UserLimits.NONE, false);
+    }
+
+    public UserConfig withPassword(String text, HashedPassword hashed) {
+        return new UserConfig(name, text, virtualHosts, loopbackOnly, role, permissions, limits, link, hashed);
+    }
+
+    public UserAccess access() {
+        if (permissions != null) {
+            Map<String, VirtualHostPermissions> all = new HashMap<>(permissions);
+            if (virtualHosts != null) {
+                virtualHosts.forEach(host -> all.putIfAbsent(host, VirtualHostPermissions.NONE));
+            }
+            return new UserAccess(all, null);
+        }
+        return virtualHosts == null ? UserAccess.ALL : UserAccess.allIn(virtualHosts);
+    }
+
+    /** Hashes the password, which takes a few milliseconds. */
+    public User toUser() {
+        UserAccess access = access().withLink(link).withMonitor(role.isPresent());
+        User user = hash == null
+                ? new User(name, password, loopbackOnly, access)
+                : User.stored(name, hash, loopbackOnly, access);
+        return user.withLimits(limits);
+    }
+
+    /** Omits the password. */
+    @Override
+    public String toString() {
+        return "UserConfig[name=" + name + ", virtualHosts=" + virtualHosts + ", loopbackOnly=" + loopbackOnly
+                + ", role=" + role + ", permissions=" + permissions + ", limits=" + limits + ", link=" + link + "]";
+    }
+}
