@@ -3,7 +3,6 @@ package io.sluicemq.api.producer;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
@@ -12,32 +11,14 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public interface ProducerOperations {
 
-    /** Result of {@link #publish}: the exchange does not exist. */
-    int NO_EXCHANGE = -1;
-
-    /** Result of {@link #publish}: the exchange is reachable only through bindings. */
-    int INTERNAL_EXCHANGE = -2;
-
-    /** Result of {@link #publish}: access is denied; {@link #checkPublishAccess} returns the reason. */
-    int NO_ACCESS = -3;
-
-    /** Result of {@link #publish}: matching the message would exceed {@link MessageFilter#MAX_COST}. */
-    int MATCHING_LIMIT = -4;
-
-    /** The description of {@link #MATCHING_LIMIT} for clients. */
-    String MATCHING_LIMIT_REASON =
-            "message exceeds the matching work limit; reduce its headers or routing keys, or the bindings";
-
     /**
      * Routes a message and passes it to every matching queue. Each queue adds one pending step to {@code completion},
      * which succeeds when the queue accepts the message and fails if it rejects it. The caller seals the completion.
      *
      * @param completion null if no confirm is needed
      * @param producer the producer to throttle when consumers lag; may be null
-     * @return the number of matching queues, or {@link #NO_EXCHANGE}, {@link #INTERNAL_EXCHANGE}, {@link #NO_ACCESS}
-     *     or {@link #MATCHING_LIMIT}
      */
-    int publish(Message message, @Nullable Completion completion, @Nullable Producer producer);
+    PublishResult publish(Message message, @Nullable Completion completion, @Nullable Producer producer);
 
     /**
      * Returns the lower of the user's and the virtual host's current message size limits, or {@link Long#MAX_VALUE}.
@@ -49,7 +30,7 @@ public interface ProducerOperations {
     void onMessageTooLarge();
 
     /** Publishes without a producer to throttle. */
-    default int publish(Message message, @Nullable Completion completion) {
+    default PublishResult publish(Message message, @Nullable Completion completion) {
         return publish(message, completion, null);
     }
 
@@ -62,8 +43,9 @@ public interface ProducerOperations {
     @Nullable
     BrokerError checkPublishAccess(String exchange, @Nullable String routingKey);
 
-    /** Returns 0 if the exchange accepts publishes, otherwise {@link #NO_EXCHANGE} or {@link #INTERNAL_EXCHANGE}. */
-    int checkExchange(String exchange);
+    /** Returns null if the exchange accepts publishes, otherwise {@code NO_EXCHANGE} or {@code INTERNAL_EXCHANGE}. */
+    @Nullable
+    PublishRefusal checkExchange(String exchange);
 
     /**
      * Returns whether the event loops that receive publishes are backlogged. If so, the caller stops reading until

@@ -8,6 +8,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
@@ -88,14 +89,14 @@ public interface BrokerSession {
      */
     interface Transaction {
 
-        /** Adds a message to publish at commit. Returns the same values as {@link ProducerOperations#publish}. */
-        int publish(Message message);
+        /** Adds a message to publish at commit. */
+        PublishResult publish(Message message);
 
         /**
          * Adds a message and spends one message of the producer's credit. The reserved capacity is released now and
          * acquired again at commit, so a long transaction does not block other producers.
          */
-        int publish(Message message, Producer producer);
+        PublishResult publish(Message message, Producer producer);
 
         /**
          * Keeps a message in memory, charged to the transaction, without publishing it.

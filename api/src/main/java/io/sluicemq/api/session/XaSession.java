@@ -2,6 +2,7 @@ package io.sluicemq.api.session;
 
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.base.LoopOwned;
 import java.util.List;
 import java.util.function.Consumer;
@@ -48,9 +49,9 @@ public interface XaSession {
 
     /**
      * Like {@link BrokerSession.Transaction#publish(Message)}. If the session is not associated with the
-     * branch, the message is dropped, the result is 0, and an unprepared branch becomes rollback-only.
+     * branch, the message is dropped, the result is unroutable, and an unprepared branch becomes rollback-only.
      */
-    int publish(XaId xid, Message message);
+    PublishResult publish(XaId xid, Message message);
 
     /**
      * Acknowledges deliveries in a branch. The broker then settles them. Without an association they are

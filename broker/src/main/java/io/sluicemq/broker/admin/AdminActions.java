@@ -12,12 +12,14 @@ import io.sluicemq.api.admin.MoveTarget;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.session.ServerSession;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -186,7 +188,7 @@ final class AdminActions {
             Message message = messageFactory.message(publication);
             // Routing applies the alarms to the message. A request fails instead of waiting for them to clear.
             if (action.session().producers().isResourceAlarmActive()
-                    && action.session().producers().route(message) >= 0
+                    && action.session().producers().route(message) instanceof RoutingResult
                     && action.failIfAlarm()) {
                 return;
             }
@@ -211,21 +213,22 @@ final class AdminActions {
                     }
                 }
             };
-            reached[0] = action.session().producers().publish(message, stored, null);
-            if (reached[0] < 0) {
-                action.failed(reached[0] == ProducerOperations.NO_ACCESS
+            PublishResult result = action.session().producers().publish(message, stored, null);
+            reached[0] = result.queueCount();
+            if (result instanceof PublishRefusal refusal) {
+                action.failed(refusal == PublishRefusal.NO_ACCESS
                         ? action.session().producers().checkPublishAccess(publication.exchange(), publication.routingKey())
-                        : publishError(publication.exchange(), virtualHost, reached[0]));
+                        : publishError(publication.exchange(), virtualHost, refusal));
             }
             stored.seal();
         });
     }
 
-    private static BrokerError publishError(String exchange, String virtualHost, int reached) {
-        if (reached == ProducerOperations.MATCHING_LIMIT) {
+    private static BrokerError publishError(String exchange, String virtualHost, PublishRefusal refusal) {
+        if (refusal == PublishRefusal.MATCHING_LIMIT) {
             return new BrokerError.LimitReached("matching work", exchange, virtualHost, MessageFilter.MAX_COST);
         }
-        return reached == ProducerOperations.NO_EXCHANGE
+        return refusal == PublishRefusal.NO_EXCHANGE
                 ? new BrokerError.NotFound(BrokerError.Kind.EXCHANGE, exchange, virtualHost)
                 : new BrokerError.NotAllowed(
                         BrokerError.Kind.EXCHANGE, exchange, virtualHost, "cannot publish to an internal exchange");

@@ -187,13 +187,13 @@ final class MoveOperation {
     private boolean publish(BrokerSession.Transaction transaction, Message message) {
         return switch (to) {
             case MoveTarget.ToExchange target ->
-                transaction.publish(readdress(message, target.exchange(), target.routingKey())) > 0;
+                transaction.publish(readdress(message, target.exchange(), target.routingKey())).queueCount() > 0;
             case MoveTarget.ToOrigin back -> {
                 DeadLetterEvent latest = message.deaths().getFirst();
-                yield transaction.publish(readdress(message, "", latest.queue())) > 0
+                yield transaction.publish(readdress(message, "", latest.queue())).queueCount() > 0
                         || !latest.routingKeys().isEmpty()
                                 && transaction.publish(
-                                        readdress(message, latest.exchange(), latest.routingKeys().getFirst())) > 0;
+                                        readdress(message, latest.exchange(), latest.routingKeys().getFirst())).queueCount() > 0;
             }
         };
     }

@@ -5,6 +5,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -30,11 +31,8 @@ public interface BridgeSession extends BrokerSession, QueueOwner {
 
         AdmissionController admission();
 
-        /** Authorizes and routes a message; returns the same values as {@link ProducerOperations#publish}. */
-        int route(Message message);
-
-        /** Returns the result of the last {@link #route}. */
-        RoutingResult lastRoute();
+        /** Authorizes and routes a message; returns a {@link RoutingResult} or a refusal. */
+        PublishResult route(Message message);
 
         /** Publishes an authorized message; {@code multicast} is the account of its topic or exchange, or null. */
         void publishRouted(

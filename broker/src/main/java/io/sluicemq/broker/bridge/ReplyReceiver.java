@@ -8,6 +8,7 @@ import io.sluicemq.api.bridge.InboundStream;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.RoutingResult;
 
 /**
  * Publishes a peer's replies. All requesters share one link, so no reply waits for another: the replies to a full
@@ -45,7 +46,7 @@ record ReplyReceiver(BridgeSession session) implements InboundStream {
                 }
             }
         };
-        if (session.producers().publish(message, enqueued, producer) <= 0) {
+        if (session.producers().publish(message, enqueued, producer).queueCount() == 0) {
             countDrop();
         }
         enqueued.seal();
@@ -53,8 +54,8 @@ record ReplyReceiver(BridgeSession session) implements InboundStream {
 
     private boolean exceedsParkingLimit(Message message, Producer producer) {
         return producer.parkedBytes() > MAX_PARKED_BYTES
-                && session.producers().route(message) > 0
-                && session.producers().admission().mustFollow(producer, session.producers().lastRoute().targets());
+                && session.producers().route(message) instanceof RoutingResult route
+                && session.producers().admission().mustFollow(producer, route.targets());
     }
 
     private void countDrop() {

@@ -7,7 +7,8 @@ import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.InboundStream;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
@@ -278,18 +279,18 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
 
         private BrokerError routeByExchange() {
             boolean included = topics != null && topics.includes(message.exchange(), message.routingKey());
-            int result = included ? session.producers().route(message) : ProducerOperations.NO_ACCESS;
-            if (result >= 0 || result == ProducerOperations.NO_EXCHANGE) {
+            PublishResult result = included ? session.producers().route(message) : PublishRefusal.NO_ACCESS;
+            if (result instanceof RoutingResult || result == PublishRefusal.NO_EXCHANGE) {
                 // Another product sends this node's own messages back to it.
                 boolean echo = message.path().contains(host.nodeId());
-                route = result > 0 && !echo ? session.producers().lastRoute() : RoutingResult.EMPTY;
+                route = result instanceof RoutingResult found && !echo ? found : RoutingResult.EMPTY;
                 return null;
             }
             String exchange = message.exchange();
-            if (result == ProducerOperations.MATCHING_LIMIT) {
+            if (result == PublishRefusal.MATCHING_LIMIT) {
                 return new BrokerError.InvalidArgument(
                         BrokerError.Kind.EXCHANGE, exchange, host.name(), "message",
-                        ProducerOperations.MATCHING_LIMIT_REASON);
+                        PublishRefusal.MATCHING_LIMIT_REASON);
             }
             return new BrokerError.AccessRefused(session.user(), BrokerError.Kind.EXCHANGE, exchange, host.name(),
                     "write access to exchange '" + exchange + "' refused for user '" + session.user() + "'");

@@ -2,6 +2,7 @@ package io.sluicemq.broker.eventloop;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.TargetQueueSet;
@@ -17,7 +18,7 @@ import java.util.Map;
  * @param filters see {@link TargetQueueSet#filters}
  */
 public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean isSelective,
-        Map<QueueProxy, List<BindingFilter>> filters) {
+        Map<QueueProxy, List<BindingFilter>> filters) implements PublishResult {
 
     public static final RoutingResult EMPTY = new RoutingResult(new QueueProxy[0], new long[0], false, Map.of());
 
@@ -83,6 +84,11 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
     /** Returns the number of binding filters that this route retains. */
     public int filterCount() {
         return filters.isEmpty() ? 0 : filters.values().stream().mapToInt(List::size).sum();
+    }
+
+    @Override
+    public int queueCount() {
+        return targets.length;
     }
 
     public int size() {

@@ -3,7 +3,8 @@ package io.sluicemq.broker.session;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -62,7 +63,6 @@ final class RouteCache {
     private final Scratch scratch;
     private final LongConsumer onWork;
     private Entry[] slots;
-    private RoutingResult route = RoutingResult.EMPTY;
 
     /** @param onWork receives the matching work of each route that was not cached */
     RouteCache(Scratch scratch, LongConsumer onWork) {
@@ -70,16 +70,11 @@ final class RouteCache {
         this.scratch = scratch;
     }
 
-    /** The result of the last {@link #find}. */
-    RoutingResult route() {
-        return route;
-    }
-
-    /** Returns the number of queues reached or a negative error code. A null authorizer skips the permission check. */
-    int find(RoutingTable<QueueProxy> table, Message message, Authorizer authorizer) {
+    /** Returns a {@link RoutingResult} or a refusal. A null authorizer skips the permission check. */
+    PublishResult find(RoutingTable<QueueProxy> table, Message message, Authorizer authorizer) {
         boolean plain = message.extraKeys().isEmpty() && message.hiddenKeys().isEmpty();
         if (!plain && message.exceedsKeyLimit()) {
-            return ProducerOperations.MATCHING_LIMIT;
+            return PublishRefusal.MATCHING_LIMIT;
         }
         Entry entry = plain ? entry(message.exchange(), message.routingKey()) : null;
         boolean cached = entry != null
@@ -90,7 +85,7 @@ final class RouteCache {
             VirtualHostPermissions permissions = authorizer.permissions();
             if (!cached || entry.allowedBy != permissions) {
                 if (!authorizer.mayPublish(message)) {
-                    return ProducerOperations.NO_ACCESS;
+                    return PublishRefusal.NO_ACCESS;
                 }
                 if (cached) {
                     entry.allowedBy = permissions;
@@ -98,35 +93,33 @@ final class RouteCache {
             }
         }
         if (cached && entry.version == table.version()) {
-            route = entry.route;
-            return route.size();
+            return entry.route;
         }
         Exchange<QueueProxy> exchange = table.exchange(message.exchange());
         if (exchange == null) {
-            return ProducerOperations.NO_EXCHANGE;
+            return PublishRefusal.NO_EXCHANGE;
         }
         if (exchange.isInternal()) {
-            return ProducerOperations.INTERNAL_EXCHANGE;
+            return PublishRefusal.INTERNAL_EXCHANGE;
         }
         Object stamp = plain ? table.routeStamp(exchange) : null;
         if (cached && stamp != null && entry.stamp == stamp) {
             entry.version = table.version();
-            route = entry.route;
-            return route.size();
+            return entry.route;
         }
         TargetQueueSet<QueueProxy> routes = scratch.routes;
+        RoutingResult route;
         try {
             table.route(exchange, message.routingKey(), otherKeys(message), scratch.of(message), routes);
             route = RoutingResult.of(routes);
         } catch (MatchingLimitException e) {
-            return ProducerOperations.MATCHING_LIMIT;
+            return PublishRefusal.MATCHING_LIMIT;
         } finally {
             scratch.of(null); // do not retain the message
             onWork.accept(routes.work());
             routes.clear();
         }
-        int size = route.size();
-        if (stamp != null && size <= MAX_TARGETS && route.filterCount() <= MAX_TARGETS) {
+        if (stamp != null && route.size() <= MAX_TARGETS && route.filterCount() <= MAX_TARGETS) {
             entry.exchange = message.exchange();
             entry.routingKey = message.routingKey();
             entry.version = table.version();
@@ -134,7 +127,7 @@ final class RouteCache {
             entry.route = route;
             entry.allowedBy = authorizer == null ? null : authorizer.permissions();
         }
-        return size;
+        return route;
     }
 
     /** All keys are routed together, because the alternate exchange applies only if none matches. */

@@ -9,6 +9,8 @@ import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
@@ -46,7 +48,6 @@ public final class SessionProducers implements BridgeSession.Producers, CreditRe
     private final PublishHandler publisher;
     private final SessionAlarmState alarm;
     private final Set<CreditReservation> credits = new LinkedHashSet<>(0);
-    private RoutingResult lastRoute = RoutingResult.EMPTY;
 
     SessionProducers(
             ServerSession session, SessionSpec spec, SessionRegistry registry, SessionBudget budget,
@@ -141,41 +142,42 @@ public final class SessionProducers implements BridgeSession.Producers, CreditRe
     }
 
     @Override
-    public int checkExchange(String name) {
+    public PublishRefusal checkExchange(String name) {
         Exchange<QueueProxy> exchange = host.table().exchange(name);
         if (exchange == null) {
-            return name.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX) && host.replyRoutes().find(name) != null ? 0 : NO_EXCHANGE;
+            boolean remote =
+                    name.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX) && host.replyRoutes().find(name) != null;
+            return remote ? null : PublishRefusal.NO_EXCHANGE;
         }
-        return exchange.isInternal() ? INTERNAL_EXCHANGE : 0;
+        return exchange.isInternal() ? PublishRefusal.INTERNAL_EXCHANGE : null;
     }
 
     @Override
-    public int publish(Message message, Completion completion, Producer producer) {
+    public PublishResult publish(Message message, Completion completion, Producer producer) {
         assert context.loop.isCurrent();
         if (isDirectReply(message)) {
             spendUnreserved(producer);
             if (!hasValidReplyAddress(message)) {
-                return 0;
+                return PublishResult.UNROUTABLE;
             }
             sendDirectReply(message);
-            return 1;
+            return PublishResult.DIRECT_REPLY;
         }
-        int reached = route(message);
-        if (reached < 0) {
+        PublishResult result = route(message);
+        if (!(result instanceof RoutingResult route)) {
             spendUnreserved(producer);
-            return reached;
+            return result;
         }
         context.counters.increment(Counter.PUBLISHED);
-        RoutingResult route = lastRoute;
         if (completion != null) {
             completion.trackWith(context.metrics.confirmMetrics);
         }
         if (producer != null) {
-            producer.onRouted(reached);
+            producer.onRouted(route.size());
         }
         publisher.publish(message, route, host.multicastAccount(message.exchange(), message.routingKey()), completion,
                 producer);
-        return reached;
+        return result;
     }
 
     @Override
@@ -213,47 +215,41 @@ public final class SessionProducers implements BridgeSession.Producers, CreditRe
     }
 
     @Override
-    public int route(Message message) {
-        int size = routeCache.find(host.table(), message, authorizer);
-        lastRoute = routeCache.route();
-        if ((size == 0 || size == NO_EXCHANGE)
+    public PublishResult route(Message message) {
+        PublishResult result = routeCache.find(host.table(), message, authorizer);
+        if ((result.isUnroutable() || result == PublishRefusal.NO_EXCHANGE)
                 && host.replyRoutes().find(BridgeQueueSpec.replyAddressOf(message)) instanceof RoutingResult remote) {
-            lastRoute = remote;
-            size = remote.size();
+            result = remote;
         }
-        if (size == MATCHING_LIMIT) {
-            context.metrics.limitExceeded("message to exchange '" + message.exchange() + "' in vhost '" + host.name()
-                    + "' over the matching work limit, published by " + session);
-            return MATCHING_LIMIT;
+        if (!(result instanceof RoutingResult route)) {
+            if (result == PublishRefusal.MATCHING_LIMIT) {
+                context.metrics.limitExceeded("message to exchange '" + message.exchange() + "' in vhost '"
+                        + host.name() + "' over the matching work limit, published by " + session);
+            }
+            return result;
         }
-        if (size > 0) {
+        if (route.size() > 0) {
             message.hiddenKeys(List.of()); // message memory does not count them
         }
-        if (size > 0 && lastRoute.isSelective()) {
-            budget.chargeWork(lastRoute.filterCost(message));
-            lastRoute = lastRoute.forMessage(message, session.clientId());
-            size = lastRoute.size();
+        if (route.isSelective()) {
+            budget.chargeWork(route.filterCost(message));
+            route = route.forMessage(message, session.clientId());
         }
-        if (size > 0 && message.duplicateId() != null) {
-            publisher.duplicates.scope(message, lastRoute);
+        if (route.size() > 0 && message.duplicateId() != null) {
+            publisher.duplicates.scope(message, route);
         }
-        if (size > 1) {
-            budget.chargeFanOut(size);
+        if (route.size() > 1) {
+            budget.chargeFanOut(route.size());
         }
-        if (size >= 0) {
-            alarm.onPublish(lastRoute, message.durable());
-        }
-        return size;
+        alarm.onPublish(route, message.durable());
+        return route;
     }
 
     @Override
     public RoutingResult routeFor(Message example) {
-        return routeCache.find(host.table(), example, null) < 0 ? RoutingResult.EMPTY : routeCache.route();
-    }
-
-    @Override
-    public RoutingResult lastRoute() {
-        return lastRoute;
+        return routeCache.find(host.table(), example, null) instanceof RoutingResult route
+                ? route
+                : RoutingResult.EMPTY;
     }
 
     @Override

@@ -5,6 +5,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
@@ -32,10 +33,8 @@ public final class LocalTransaction implements Transaction {
 
         AdmissionController admission();
 
-        /** Routes a message into {@link #lastRoute}; returns the number of queues or a negative error code. */
-        int route(Message message);
-
-        RoutingResult lastRoute();
+        /** Authorizes and routes a message; returns a {@link RoutingResult} or a refusal. */
+        PublishResult route(Message message);
 
         SessionTransactions transactions();
 
@@ -91,30 +90,29 @@ public final class LocalTransaction implements Transaction {
     }
 
     @Override
-    public int publish(Message message) {
+    public PublishResult publish(Message message) {
         markActive();
         if (session.isDirectReply(message)) {
             if (!session.hasValidReplyAddress(message)) {
-                return 0;
+                return PublishResult.UNROUTABLE;
             }
             uncommitted.addReply(message);
-            return 1;
+            return PublishResult.DIRECT_REPLY;
         }
-        int found = session.route(message);
-        if (found > 0) {
+        PublishResult found = session.route(message);
+        if (found instanceof RoutingResult route && route.size() > 0) {
             uncommitted.add(new PendingPublish(
-                    message, session.lastRoute(),
-                    session.host().multicastAccount(message.exchange(), message.routingKey())));
+                    message, route, session.host().multicastAccount(message.exchange(), message.routingKey())));
         }
         return found;
     }
 
     @Override
-    public int publish(Message message, Producer producer) {
+    public PublishResult publish(Message message, Producer producer) {
         if (producer != null && producer.credit() instanceof CreditReservation credit) {
             credit.spendUnreserved();
-            int found = publish(message);
-            credit.onRouted(found > 0 ? session.lastRoute() : RoutingResult.EMPTY);
+            PublishResult found = publish(message);
+            credit.onRouted(found instanceof RoutingResult route ? route : RoutingResult.EMPTY);
             return found;
         }
         return publish(message);

@@ -3,6 +3,7 @@ package io.sluicemq.broker.transaction;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
@@ -106,15 +107,15 @@ public final class ServerXaSession implements XaSession {
     }
 
     @Override
-    public int publish(XaId xid, Message message) {
+    public PublishResult publish(XaId xid, Message message) {
         if (acceptsWork(xid)) {
             return participants.get(xid).publish(message);
         }
         // The result must still report routing errors.
         LocalTransaction discarded = new LocalTransaction(owner, here, _ -> {});
-        int queues = discarded.publish(message);
+        PublishResult result = discarded.publish(message);
         discarded.rollback();
-        return isAssociated(xid) ? queues : 0;
+        return isAssociated(xid) ? result : PublishResult.UNROUTABLE;
     }
 
     @Override

@@ -3,6 +3,7 @@ package io.sluicemq.broker.transaction;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.base.Loop;
@@ -54,7 +55,7 @@ final class XaParticipant {
         return completed;
     }
 
-    int publish(Message message) {
+    PublishResult publish(Message message) {
         return transaction.publish(message);
     }
 

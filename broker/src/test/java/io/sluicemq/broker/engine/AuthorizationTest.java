@@ -10,7 +10,8 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
@@ -174,13 +175,17 @@ class AuthorizationTest {
         bind("amq.topic", "q", "stocks").result();
         assertRefused(bind("amq.topic", "q", "bonds"), Permission.READ, "amq.topic");
         assertThat(publish("amq.topic", "stocks")).isOne();
-        assertThat(publish("amq.topic", "bonds")).isEqualTo(ProducerOperations.NO_ACCESS);
+        assertThat(tryPublish("amq.topic", "bonds")).isEqualTo(PublishRefusal.NO_ACCESS);
         may(Set.of(), Set.of("q", "amq.topic"), Set.of("amq.topic"));
         bind("amq.topic", "q", "bonds").result();
         assertThat(publish("amq.topic", "bonds")).isOne();
     }
 
     // ---- publish
+
+    private PublishResult tryPublish(String exchange, String key) {
+        return client.triesToPublish(TestBroker.message(exchange, key, "text"));
+    }
 
     private int publish(String exchange, String key) {
         return client.publishes(TestBroker.message(exchange, key, "text"));
@@ -189,21 +194,21 @@ class AuthorizationTest {
     @Test
     void shouldNeedWriteOnTheExchange() {
         admin.binds("amq.fanout", "q");
-        assertThat(publish("amq.fanout", "")).isEqualTo(ProducerOperations.NO_ACCESS);
+        assertThat(tryPublish("amq.fanout", "")).isEqualTo(PublishRefusal.NO_ACCESS);
         may(Set.of(), Set.of("amq.fanout"), Set.of());
         assertThat(publish("amq.fanout", "")).isOne();
         may(Set.of(), Set.of("q"), Set.of());
-        assertThat(publish("amq.fanout", "")).isEqualTo(ProducerOperations.NO_ACCESS);
+        assertThat(tryPublish("amq.fanout", "")).isEqualTo(PublishRefusal.NO_ACCESS);
     }
 
     @Test
     void shouldNeedWriteOnTheAddressInTheDefaultExchange() {
         may(Set.of(), Set.of("q"), Set.of());
         assertThat(publish("", "q")).isOne();
-        assertThat(publish("", "other")).isEqualTo(ProducerOperations.NO_ACCESS);
+        assertThat(tryPublish("", "other")).isEqualTo(PublishRefusal.NO_ACCESS);
         assertThat(publish("", "q")).isOne();
         may(Set.of(), Set.of(), Set.of());
-        assertThat(publish("", "q")).isEqualTo(ProducerOperations.NO_ACCESS);
+        assertThat(tryPublish("", "q")).isEqualTo(PublishRefusal.NO_ACCESS);
         client.does(() -> assertThat(client.client.producers().checkPublishAccess("", "q"))
                 .isInstanceOf(BrokerError.AccessRefused.class));
         assertThat(admin.depth("q")).isEqualTo(2);
@@ -215,22 +220,22 @@ class AuthorizationTest {
         Message copied = new Message(
                 TestBroker.TestFormat.INSTANCE, "", "q", List.of("other"), new byte[0], new byte[0], false, 0,
                 Message.NO_TTL, null);
-        assertThat(client.publishes(copied)).isEqualTo(ProducerOperations.NO_ACCESS);
+        assertThat(client.triesToPublish(copied)).isEqualTo(PublishRefusal.NO_ACCESS);
         Message hidden = TestBroker.message("", "q", "text");
         hidden.hiddenKeys(List.of("other"));
-        assertThat(client.publishes(hidden)).isEqualTo(ProducerOperations.NO_ACCESS);
+        assertThat(client.triesToPublish(hidden)).isEqualTo(PublishRefusal.NO_ACCESS);
         assertThat(admin.depth("q")).isZero();
     }
 
     @Test
     void shouldCheckTransactionalPublishes() {
-        int[] reached = new int[1];
+        PublishResult[] reached = new PublishResult[1];
         client.does(() -> {
             BrokerSession.Transaction transaction = client.client.beginTransaction();
             reached[0] = transaction.publish(TestBroker.message("", "q", "text"));
             transaction.rollback();
         });
-        assertThat(reached[0]).isEqualTo(ProducerOperations.NO_ACCESS);
+        assertThat(reached[0]).isEqualTo(PublishRefusal.NO_ACCESS);
     }
 
     // ---- read
@@ -327,7 +332,7 @@ class AuthorizationTest {
     void shouldCloseSessionsThatLoseVirtualHostAccess() {
         client.mayBeClosed = true;
         access.publish(UserAccess.NONE);
-        assertThat(publish("", "q")).isEqualTo(ProducerOperations.NO_ACCESS);
+        assertThat(tryPublish("", "q")).isEqualTo(PublishRefusal.NO_ACCESS);
         broker.engine.accessChanged();
         broker.settle();
         assertThat(client.closedFor).isEqualTo("access to vhost '/' refused for user 'ann'");

@@ -9,6 +9,8 @@ import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
@@ -139,9 +141,10 @@ class RandomScheduleIT {
                         completed++;
                     }
                 };
-                int routed = client.client.producers().publish(
+                PublishResult routed = client.client.producers().publish(
                         message(exchange, key, "m", random.nextInt(4), -1), completion);
-                assertThat(routed).isEqualTo(queues);
+                assertThat(routed).isNotInstanceOf(PublishRefusal.class);
+                assertThat(routed.queueCount()).isEqualTo(queues);
                 completion.seal();
             });
         }

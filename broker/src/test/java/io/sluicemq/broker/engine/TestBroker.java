@@ -10,6 +10,8 @@ import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
@@ -269,8 +271,17 @@ class TestBroker {
                     new BindingSpec(exchange, queue, false, "", Map.of()), reply)).result();
         }
 
+        /** Returns the number of matching queues; fails if the publish is refused. */
         int publishes(Message message) {
-            int[] routed = new int[1];
+            PublishResult result = triesToPublish(message);
+            if (result instanceof PublishRefusal) {
+                throw new AssertionError("refused: " + result);
+            }
+            return result.queueCount();
+        }
+
+        PublishResult triesToPublish(Message message) {
+            PublishResult[] routed = new PublishResult[1];
             does(() -> routed[0] = client.producers().publish(message, null));
             return routed[0];
         }

@@ -12,6 +12,8 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
@@ -279,7 +281,7 @@ final class SimulatedClient implements SessionListener {
         if (link != null) {
             link.sends();
         }
-        int found = client.producers().publish(message, completion, producer);
+        PublishResult found = client.producers().publish(message, completion, producer);
         routed(target, sent, found);
         channels.published(channel, sent, before);
         if (confirms) {
@@ -308,13 +310,15 @@ final class SimulatedClient implements SessionListener {
         }
     }
 
-    private void routed(SimulatedDestination target, PublishedMessageModel sent, int found) {
+    private void routed(SimulatedDestination target, PublishedMessageModel sent, PublishResult result) {
+        int found = result.queueCount();
         QueueModel only = target.queues().get(0);
         if (target.queues().size() > 1 || !only.temporary && only.durable) {
+            InvariantViolationError.unless(!(result instanceof PublishRefusal), "%s was refused: %s", sent, result);
             InvariantViolationError.unless(found == target.queues().size() || isWithoutMemory(target, found),
                     "%s reached %d queues", sent, found);
         }
-        if (found == 0) {
+        if (result.isUnroutable()) {
             boolean expected = only.existence != QueueModel.Existence.YES
                     || !target.exchange().isEmpty() && !only.bound;
             InvariantViolationError.unless(expected, "%s was published to %s and reached no queue", sent, only);
@@ -360,7 +364,7 @@ final class SimulatedClient implements SessionListener {
             PublishedMessageModel sent = sends(target, openTx, name + "/" + openTx.name);
             Message message = message(target, sent);
             sent.bytes = message.sizeBytes();
-            int found = openTransaction.publish(message);
+            PublishResult found = openTransaction.publish(message);
             routed(target, sent, found);
         }
         List<Delivery> accepted = new ArrayList<>();

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp010;
 
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaSession;
@@ -46,7 +47,7 @@ final class DtxCommands implements TransactionalPublisher {
 
     /** Requires a {@link #current} branch. */
     @Override
-    public int publish(Message message) {
+    public PublishResult publish(Message message) {
         return xa().publish(Objects.requireNonNull(current()), message);
     }
 

@@ -7,6 +7,8 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
@@ -148,10 +150,10 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
         TransferCompletion completion =
                 new TransferCompletion(transfer.id(), transfer.fields().number("accept-mode") == 0);
         DtxCommands dtx = session.dtx();
-        int queues = publish(message, completion, dtx.current() == null ? outgoing.transaction() : dtx);
-        if (queues < 0) {
-            session.fail(transfer.id(), refusal(queues, message));
-        } else if (queues == 0 && !transfer.header().delivery().has("discard-unroutable")) {
+        PublishResult result = publish(message, completion, dtx.current() == null ? outgoing.transaction() : dtx);
+        if (result instanceof PublishRefusal refusal) {
+            session.fail(transfer.id(), explain(refusal, message));
+        } else if (result.isUnroutable() && !transfer.header().delivery().has("discard-unroutable")) {
             onUnroutable(transfer, completion);
         }
         completion.seal();

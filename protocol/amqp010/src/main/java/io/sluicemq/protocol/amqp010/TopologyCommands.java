@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp010;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.BindingStatus;
@@ -85,7 +85,7 @@ final class TopologyCommands {
     }
 
     private boolean exchangeExists(String name) {
-        return broker.producers().checkExchange(name) != ProducerOperations.NO_EXCHANGE;
+        return broker.producers().checkExchange(name) != PublishRefusal.NO_EXCHANGE;
     }
 
     // ---- bindings

@@ -7,7 +7,8 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
@@ -191,7 +192,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
                         if (open) {
                             send(message);
                         } else {
-                            confirmImmediately(0);
+                            confirmImmediately(PublishResult.UNROUTABLE);
                             writeReturn(message);
                         }
                     }));
@@ -205,41 +206,45 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     }
 
     /** Confirms a publish that has nothing to wait for. */
-    private void confirmImmediately(int queues) {
+    private void confirmImmediately(PublishResult result) {
         if (confirms != null) {
-            resolved(confirms.nextSequence(), !failsAsUnroutable(queues));
+            resolved(confirms.nextSequence(), !failsAsUnroutable(result));
         }
     }
 
     /** RabbitMQ acknowledges a returned message. Qpid rejects it, which makes a synchronous send throw. */
-    private boolean failsAsUnroutable(int queues) {
-        return queues == 0 && mandatory && connection.peer().qpidJms();
+    private boolean failsAsUnroutable(PublishResult result) {
+        return result.isUnroutable() && mandatory && connection.peer().qpidJms();
     }
 
     private void send(Message message) {
         SessionTransaction<ChannelConsumer> transaction = channel.transaction();
         PublishCompletion completion =
                 confirms == null || transaction != null ? null : new PublishCompletion(this, confirms.nextSequence());
-        int queues = producer.publish(message, completion, transaction);
+        PublishResult result = producer.publish(message, completion, transaction);
         if (completion == null) {
-            confirmImmediately(queues);
+            confirmImmediately(result);
         } else {
-            completion.unroutable = failsAsUnroutable(queues);
+            completion.unroutable = failsAsUnroutable(result);
             completion.seal();
         }
-        if (queues > 0) {
-            return;
+        if (result instanceof PublishRefusal refusal) {
+            refuse(refusal, message);
+        } else if (result.isUnroutable()) {
+            unroutable(message, transaction);
         }
-        switch (queues) {
-            case ProducerOperations.INTERNAL_EXCHANGE -> fail(
+    }
+
+    private void refuse(PublishRefusal refusal, Message message) {
+        switch (refusal) {
+            case INTERNAL_EXCHANGE -> fail(
                     ReplyCode.ACCESS_REFUSED,
                     "cannot publish to internal "
                             + Amqp091ErrorMapper.describe(Kind.EXCHANGE, message.exchange(), connection.virtualHost()));
-            case ProducerOperations.NO_EXCHANGE, ProducerOperations.NO_ACCESS ->
-                channel.fail(Amqp091ErrorMapper.of(producer.refusal(queues, message), MethodId.BASIC_PUBLISH));
-            case ProducerOperations.MATCHING_LIMIT ->
-                fail(ReplyCode.PRECONDITION_FAILED, ProducerOperations.MATCHING_LIMIT_REASON);
-            default -> unroutable(message, transaction);
+            case NO_EXCHANGE, NO_ACCESS ->
+                channel.fail(Amqp091ErrorMapper.of(producer.explain(refusal, message), MethodId.BASIC_PUBLISH));
+            case MATCHING_LIMIT ->
+                fail(ReplyCode.PRECONDITION_FAILED, PublishRefusal.MATCHING_LIMIT_REASON);
         }
     }
 

@@ -5,7 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
@@ -189,14 +190,14 @@ class ChannelPublishHandlerTest {
 
     @Test
     void shouldRefuseAMissingExchange() {
-        broker.queues = ProducerOperations.NO_EXCHANGE;
+        broker.result = PublishRefusal.NO_EXCHANGE;
         publish(new byte[2]);
         peer.expectChannelClose(1, 404, "NOT_FOUND - no exchange 'ex' in vhost '/'");
     }
 
     @Test
     void shouldRefuseAnInternalExchange() {
-        broker.queues = ProducerOperations.INTERNAL_EXCHANGE;
+        broker.result = PublishRefusal.INTERNAL_EXCHANGE;
         publish(new byte[2]);
         peer.expectChannelClose(1, 403, "ACCESS_REFUSED - cannot publish to internal exchange 'ex' in vhost '/'");
     }
@@ -211,7 +212,7 @@ class ChannelPublishHandlerTest {
     /** Spec, basic.return. */
     @Test
     void shouldReturnAMandatoryMessageThatReachesNoQueue() {
-        broker.queues = 0;
+        broker.result = PublishResult.UNROUTABLE;
         byte[] properties = header("k", 1);
         peer.send(Amqp091TestPeer.message(1, "ex", "key", true, properties, "body"));
         ByteBuffer arguments = peer.expect(1, MethodId.BASIC_RETURN).arguments();
@@ -230,7 +231,7 @@ class ChannelPublishHandlerTest {
 
     @Test
     void shouldReturnNamesOf255Bytes() {
-        broker.queues = 0;
+        broker.result = PublishResult.UNROUTABLE;
         String exchange = "x".repeat(255);
         String key = "€".repeat(85);
         peer.send(Amqp091TestPeer.message(1, exchange, key, true, new byte[2], ""));

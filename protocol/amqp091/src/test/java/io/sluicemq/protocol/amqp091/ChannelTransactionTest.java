@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import io.sluicemq.testkit.ManualLoop;
@@ -131,7 +132,7 @@ class ChannelTransactionTest {
 
     @Test
     void shouldReturnUnroutableMessagesAtTheCommit() {
-        broker.queues = 0;
+        broker.result = PublishResult.UNROUTABLE;
         peer.send(Amqp091TestPeer.message(1, "", "none", true, new byte[2], "one"));
         peer.send(Amqp091TestPeer.message(1, "", "none", true, new byte[2], "gone"), RawFrames.txRollback(1));
         peer.expect(1, MethodId.TX_ROLLBACK_OK);

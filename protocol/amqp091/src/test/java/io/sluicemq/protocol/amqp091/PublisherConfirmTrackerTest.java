@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp091;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
@@ -160,7 +161,7 @@ class PublisherConfirmTrackerTest {
     /** Unroutable messages are returned before they are confirmed. */
     @Test
     void shouldReturnBeforeTheAck() {
-        broker.queues = 0;
+        broker.result = PublishResult.UNROUTABLE;
         select();
         peer.send(
                 Amqp091TestPeer.message(1, "", "none", true, new byte[2], "a"),

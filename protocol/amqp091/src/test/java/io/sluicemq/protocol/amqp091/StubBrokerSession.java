@@ -14,6 +14,8 @@ import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionMemory;
@@ -52,8 +54,8 @@ final class StubBrokerSession implements Broker, BrokerSession, TopologyOperatio
     final Map<String, FakeConsumer> consumers = new LinkedHashMap<>();
     final List<FakeTransaction> transactions = new ArrayList<>();
     final List<FakeReplyAddress> replyAddresses = new ArrayList<>();
-    /** How many queues a publish reaches. */
-    int queues = 1;
+    /** The result of every publish. */
+    PublishResult result = () -> 1;
     /** Whether the test completes publishes explicitly. */
     boolean manualCompletions;
     /** Routing keys of full addresses. Publishes to them stay parked until the test stores or rejects them. */
@@ -268,15 +270,15 @@ final class StubBrokerSession implements Broker, BrokerSession, TopologyOperatio
     // ---- publishing
 
     @Override
-    public int publish(Message message, Completion completion, Producer producer) {
+    public PublishResult publish(Message message, Completion completion, Producer producer) {
         this.producer = producer;
         BlockedReason hold = full.get(message.routingKey());
         if (hold != null) {
             park(new Parked(message, completion, producer), hold);
-            return queues;
+            return result;
         }
         published.add(message);
-        if (queues > 0 && completion != null) {
+        if (result.queueCount() > 0 && completion != null) {
             completion.addPending();
             if (manualCompletions) {
                 completions.add(completion);
@@ -284,7 +286,7 @@ final class StubBrokerSession implements Broker, BrokerSession, TopologyOperatio
                 completion.succeed(loop);
             }
         }
-        return queues;
+        return result;
     }
 
     record Parked(Message message, Completion completion, Producer producer) {
@@ -426,8 +428,8 @@ final class StubBrokerSession implements Broker, BrokerSession, TopologyOperatio
     }
 
     @Override
-    public int checkExchange(String exchange) {
-        return Math.min(queues, 0);
+    public PublishRefusal checkExchange(String exchange) {
+        return result instanceof PublishRefusal refusal ? refusal : null;
     }
 
     @Override
@@ -462,13 +464,13 @@ final class StubBrokerSession implements Broker, BrokerSession, TopologyOperatio
         final Map<Delivery, Delivery.Outcome> ends = new LinkedHashMap<>();
 
         @Override
-        public int publish(Message message) {
+        public PublishResult publish(Message message) {
             messages.add(message);
-            return queues;
+            return result;
         }
 
         @Override
-        public int publish(Message message, Producer producer) {
+        public PublishResult publish(Message message, Producer producer) {
             return publish(message);
         }
 

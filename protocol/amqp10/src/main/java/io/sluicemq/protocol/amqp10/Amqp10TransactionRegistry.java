@@ -6,6 +6,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
@@ -165,7 +166,7 @@ final class Amqp10TransactionRegistry {
             return accepted;
         }
 
-        int publish(Message message, Producer producer) {
+        PublishResult publish(Message message, Producer producer) {
             return work.publish(message, producer);
         }
 

@@ -3,7 +3,8 @@ package io.sluicemq.protocol.amqp10;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LogEvent;
@@ -600,24 +601,25 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         if (credit.isBlockedByAlarm() && connection().largeMessages().mayPauseReading()) {
             connection().inbound().onPublishedDuringAlarm(message.sizeBytes(), connection().options().windowBytes());
         }
-        int reached;
+        PublishResult reached;
         if (transaction != null) {
             reached = transaction.publish(message, credit.producer());
         } else {
             reached = client.producers().publish(message, received, credit.producer());
         }
         connection().inbound().onPublished();
-        if (reached > 0 || to.unroutable() == PublishDestination.UnroutableOutcome.ACCEPTED && reached == 0) {
+        if (reached.queueCount() > 0
+                || to.unroutable() == PublishDestination.UnroutableOutcome.ACCEPTED && reached.isUnroutable()) {
             if (transaction != null && received != null) {
                 finish(received, transaction.accepted());
             } else if (received != null) {
                 received.seal();
             }
-        } else if (reached == 0 && to.unroutable() == PublishDestination.UnroutableOutcome.RELEASED) {
+        } else if (reached.isUnroutable() && to.unroutable() == PublishDestination.UnroutableOutcome.RELEASED) {
             release(received, transaction, to);
-        } else if (reached == ProducerOperations.MATCHING_LIMIT) {
-            reject(received, transaction, AmqpError.RESOURCE_LIMIT_EXCEEDED, ProducerOperations.MATCHING_LIMIT_REASON);
-        } else if (reached == ProducerOperations.NO_ACCESS) {
+        } else if (reached == PublishRefusal.MATCHING_LIMIT) {
+            reject(received, transaction, AmqpError.RESOURCE_LIMIT_EXCEEDED, PublishRefusal.MATCHING_LIMIT_REASON);
+        } else if (reached == PublishRefusal.NO_ACCESS) {
             BrokerError refusal = client.producers().checkPublishAccess(to.exchange(), key);
             Amqp10Error error = refusal == null
                     ? new Amqp10Error(AmqpError.UNAUTHORIZED_ACCESS, "not allowed to publish to " + describe(to))

@@ -6,7 +6,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
-import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.artemis.codec.PacketType;
@@ -60,15 +60,14 @@ final class CoreProducer extends ParkingProducer {
         return connection.names().route(address, prefixed, type, sentMessages);
     }
 
-    /** Returns the same values as {@link ProducerOperations#publish}. */
-    int send(Message message, @Nullable Completion completion) {
+    PublishResult send(Message message, @Nullable Completion completion) {
         sentMessages++;
         lastMessageBytes = message.sizeBytes();
-        int queues = publish(message, completion, session.transaction.includesSends() ? session.transaction : null);
+        PublishResult result = publish(message, completion, session.transaction.includesSends() ? session.transaction : null);
         if (connection.inbound().hasAlarm()) {
             connection.inbound().onPublishedDuringAlarm(message.sizeBytes(), connection.settings().windowBytes());
         }
-        return queues;
+        return result;
     }
 
     /** Logs the failure of a send for which the client requested no response. */

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.artemis;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.artemis.codec.MalformedPacketException;
@@ -281,9 +282,8 @@ final class CoreSendHandler implements BodyAssembler.Listener {
                     loop().currentTimeMillis());
             // Tracking a send costs a task from the queue's event loop.
             boolean tracked = call != CoreSession.NO_RESPONSE || message.durable() || session.confirmations.isEnabled();
-            int queues = producer.send(message, tracked ? this : null);
-            if (queues < 0) {
-                failure = CoreError.of(producer.refusal(queues, message));
+            if (producer.send(message, tracked ? this : null) instanceof PublishRefusal refusal) {
+                failure = CoreError.of(producer.explain(refusal, message));
             }
             seal();
         }

@@ -4,6 +4,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.base.LoopOwned;
@@ -47,7 +48,7 @@ final class CoreTransaction implements TransactionalPublisher {
     }
 
     @Override
-    public int publish(Message message) {
+    public PublishResult publish(Message message) {
         return session.xa.current() instanceof XaId xid
                 ? session.xa.branches().publish(xid, message)
                 : work().publish(message);

@@ -4,6 +4,8 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.address.JmsDestination;
@@ -214,11 +216,11 @@ final class OpenWireProducer extends ParkingProducer {
     }
 
     private void publishOne(Message message, @Nullable TransactionKey transaction, @Nullable Completion completion) {
-        int queues = publish(message, completion, dispatcher.transactions().publisher(transaction));
-        if (queues >= 0) {
+        PublishResult result = publish(message, completion, dispatcher.transactions().publisher(transaction));
+        if (!(result instanceof PublishRefusal refusal)) {
             return;
         }
-        BrokerError error = refusal(queues, message);
+        BrokerError error = explain(refusal, message);
         if (completion != null) {
             completion.addPending();
             completion.fail(loop(), error);

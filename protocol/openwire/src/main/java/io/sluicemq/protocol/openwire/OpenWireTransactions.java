@@ -5,6 +5,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
@@ -59,7 +60,7 @@ final class OpenWireTransactions {
         return switch (key) {
             case null -> null;
             case XaKey(XaId xid) -> message -> xa().publish(xid, message);
-            case LocalKey _ -> active(key) instanceof LocalWork local ? local : _ -> 0;
+            case LocalKey _ -> active(key) instanceof LocalWork local ? local : _ -> PublishResult.UNROUTABLE;
         };
     }
 
@@ -170,7 +171,7 @@ final class OpenWireTransactions {
         private @Nullable String failure;
 
         @Override
-        public int publish(Message message) {
+        public PublishResult publish(Message message) {
             return work.publish(message);
         }
 

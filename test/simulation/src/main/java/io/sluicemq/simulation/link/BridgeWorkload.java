@@ -130,7 +130,7 @@ final class BridgeWorkload implements SessionListener {
                 ledger.onConfirmed(id, queue, node.index);
             }
         });
-        InvariantViolationError.unless(session.producers().publish(message, confirm) > 0, "message %d has no route", id);
+        InvariantViolationError.unless(session.producers().publish(message, confirm).queueCount() > 0, "message %d has no route", id);
         confirm.seal();
     }
 

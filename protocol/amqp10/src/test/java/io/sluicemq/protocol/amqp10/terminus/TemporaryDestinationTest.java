@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.Map;
@@ -39,7 +39,7 @@ class TemporaryDestinationTest {
     }
 
     private boolean exchangeExists(String name) {
-        return other.loop.call(() -> other.client.producers().checkExchange(name) != ProducerOperations.NO_EXCHANGE);
+        return other.loop.call(() -> other.client.producers().checkExchange(name) != PublishRefusal.NO_EXCHANGE);
     }
 
     /** C067: any connection can send, only the owner can receive, and the queue is deleted with its link. */

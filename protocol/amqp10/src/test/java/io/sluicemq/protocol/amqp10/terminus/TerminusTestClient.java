@@ -12,6 +12,8 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
@@ -322,14 +324,17 @@ final class TerminusTestClient {
     // ---- messages
 
     int publish(PublishDestination destination, String subject) {
-        int[] reached = new int[1];
+        PublishResult[] reached = new PublishResult[1];
         loop.run(() -> reached[0] = client.producers().publish(
                 new Message(
                         new Plain(), destination.exchange(), destination.keyOf(subject), List.of(), new byte[0],
                         "body".getBytes(StandardCharsets.UTF_8), false, 4, Message.NO_TTL, client),
                 null));
         lab.settle();
-        return reached[0];
+        if (reached[0] instanceof PublishRefusal) {
+            throw new AssertionError("refused: " + reached[0]);
+        }
+        return reached[0].queueCount();
     }
 
     /** Subscribes to the source and accepts every delivery. */

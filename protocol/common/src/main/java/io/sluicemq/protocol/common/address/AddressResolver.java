@@ -3,7 +3,7 @@ package io.sluicemq.protocol.common.address;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerOperations;
-import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.QualifiedQueueName;
@@ -94,7 +94,7 @@ public final class AddressResolver {
     }
 
     public boolean exchangeExists(String exchange) {
-        return session.producers().checkExchange(exchange) != ProducerOperations.NO_EXCHANGE;
+        return session.producers().checkExchange(exchange) != PublishRefusal.NO_EXCHANGE;
     }
 
     // ---- producers
@@ -136,14 +136,14 @@ public final class AddressResolver {
             return;
         }
         switch (session.producers().checkExchange(name)) {
-            case ProducerOperations.NO_EXCHANGE -> callback.onFailure(notFound(BrokerError.Kind.EXCHANGE, name));
-            case ProducerOperations.INTERNAL_EXCHANGE ->
+            case NO_EXCHANGE -> callback.onFailure(notFound(BrokerError.Kind.EXCHANGE, name));
+            case INTERNAL_EXCHANGE ->
                 callback.onFailure(new BrokerError.NotAllowed(
                         BrokerError.Kind.EXCHANGE,
                         name,
                         session.virtualHost(),
                         "exchange '" + name + "' is internal and cannot be published to"));
-            default -> callback.onSuccess(destination);
+            case null, default -> callback.onSuccess(destination);
         }
     }
 

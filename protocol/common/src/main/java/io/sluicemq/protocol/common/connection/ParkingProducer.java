@@ -5,6 +5,8 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerOperations;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -91,7 +93,7 @@ public abstract class ParkingProducer extends Producer {
      * Publishes in a transaction or, if that is null, with {@link ProducerOperations#publish}. The caller seals the
      * completion, to which a transaction adds no steps.
      */
-    public final int publish(
+    public final PublishResult publish(
             Message message, @Nullable Completion completion, @Nullable TransactionalPublisher transaction) {
         targets.count(message.exchange(), message.routingKey());
         connection.inbound().onPublished();
@@ -100,19 +102,18 @@ public abstract class ParkingProducer extends Producer {
                 : transaction.publish(message);
     }
 
-    /** Explains a negative result of a publish. */
-    public final BrokerError refusal(int result, Message message) {
+    /** Returns the error to report for a refused publish. */
+    public final BrokerError explain(PublishRefusal refusal, Message message) {
         BrokerError.Kind kind = BrokerError.Kind.EXCHANGE;
         String host = connection.session().virtualHost();
-        return switch (result) {
-            case ProducerOperations.NO_EXCHANGE -> new BrokerError.NotFound(kind, message.exchange(), host);
-            case ProducerOperations.INTERNAL_EXCHANGE ->
+        return switch (refusal) {
+            case NO_EXCHANGE -> new BrokerError.NotFound(kind, message.exchange(), host);
+            case INTERNAL_EXCHANGE ->
                 new BrokerError.NotAllowed(kind, message.exchange(), host, "cannot publish to an internal exchange");
-            case ProducerOperations.MATCHING_LIMIT ->
+            case MATCHING_LIMIT ->
                 new BrokerError.InvalidArgument(
-                        kind, message.exchange(), host, "message", ProducerOperations.MATCHING_LIMIT_REASON);
-            case ProducerOperations.NO_ACCESS -> accessError(message);
-            default -> throw new IllegalArgumentException("publish result is not an error: " + result);
+                        kind, message.exchange(), host, "message", PublishRefusal.MATCHING_LIMIT_REASON);
+            case NO_ACCESS -> accessError(message);
         };
     }
 

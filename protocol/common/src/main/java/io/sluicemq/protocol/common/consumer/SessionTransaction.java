@@ -4,6 +4,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.TransactionalPublisher;
@@ -37,7 +38,7 @@ public final class SessionTransaction<C extends @Nullable Object> implements Tra
     }
 
     @Override
-    public int publish(Message message) {
+    public PublishResult publish(Message message) {
         return transaction.publish(message);
     }
 
