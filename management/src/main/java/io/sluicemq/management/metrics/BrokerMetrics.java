@@ -10,7 +10,10 @@ import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
+import io.sluicemq.api.admin.ServerMetricsSnapshot.JournalMetrics;
+import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.management.metrics.MetricDefinition.Source;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -26,6 +29,10 @@ final class BrokerMetrics {
 
     private static final double NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final double MILLIS = 1_000;
+
+    private static final String[] QUEUE_LABELS = {"virtual_host", "queue"};
+    private static final String[] ADDRESS_LABELS = {"virtual_host", "address", "kind"};
+    private static final String[] LIMIT_LABELS = {"virtual_host", "address", "kind", "policy"};
 
     static final List<MetricDefinition> ALL = Stream.of(
             counters(), broker(), messages(), producers(), memory(), clients(), loops(), journal(), queues(),
@@ -43,7 +50,7 @@ final class BrokerMetrics {
         return metrics;
     }
 
-    private static MetricDefinition.Source single(ToDoubleFunction<MetricsScrapeData> value) {
+    private static Source single(ToDoubleFunction<MetricsScrapeData> value) {
         return (data, points) -> points.add(value.applyAsDouble(data));
     }
 
@@ -164,30 +171,27 @@ final class BrokerMetrics {
                         .by("action"),
                 counter("sluicemq_logins_refused_total", "Failed logins over all protocols and HTTP.",
                         single(data -> data.server().loginsRefused())),
-                listener(gauge("sluicemq_listener_connections", "Open connections, by listener.", null),
-                        ServerMetricsSnapshot.ListenerMetrics::open),
-                listener(gauge("sluicemq_listener_unauthenticated", "Connections not yet authenticated.", null),
-                        ServerMetricsSnapshot.ListenerMetrics::unauthenticated),
-                listener(counter("sluicemq_listener_accepted_total", "Connections accepted.", null),
-                        ServerMetricsSnapshot.ListenerMetrics::accepted),
-                listener(counter("sluicemq_listener_refused_total",
-                        "Connections refused because of a limit or during shutdown.", null),
-                        ServerMetricsSnapshot.ListenerMetrics::refused),
-                listener(counter("sluicemq_listener_unknown_protocol_total",
-                        "Connections that sent an unrecognised protocol header.", null),
-                        ServerMetricsSnapshot.ListenerMetrics::unknownProtocol),
-                listener(counter("sluicemq_listener_received_bytes_total", "Bytes read from sockets.", null),
-                        ServerMetricsSnapshot.ListenerMetrics::bytesIn),
-                listener(counter("sluicemq_listener_sent_bytes_total", "Bytes written to sockets.", null),
-                        ServerMetricsSnapshot.ListenerMetrics::bytesOut));
+                gauge("sluicemq_listener_connections", "Open connections, by listener.",
+                        perListener(ListenerMetrics::open)).by("listener"),
+                gauge("sluicemq_listener_unauthenticated", "Connections not yet authenticated.",
+                        perListener(ListenerMetrics::unauthenticated)).by("listener"),
+                counter("sluicemq_listener_accepted_total", "Connections accepted.",
+                        perListener(ListenerMetrics::accepted)).by("listener"),
+                counter("sluicemq_listener_refused_total",
+                        "Connections refused because of a limit or during shutdown.",
+                        perListener(ListenerMetrics::refused)).by("listener"),
+                counter("sluicemq_listener_unknown_protocol_total",
+                        "Connections that sent an unrecognised protocol header.",
+                        perListener(ListenerMetrics::unknownProtocol)).by("listener"),
+                counter("sluicemq_listener_received_bytes_total", "Bytes read from sockets.",
+                        perListener(ListenerMetrics::bytesIn)).by("listener"),
+                counter("sluicemq_listener_sent_bytes_total", "Bytes written to sockets.",
+                        perListener(ListenerMetrics::bytesOut)).by("listener"));
     }
 
-    private static MetricDefinition listener(MetricDefinition metric,
-            ToLongFunction<ServerMetricsSnapshot.ListenerMetrics> value) {
-        return new MetricDefinition(
-                metric.name(), metric.type(), metric.help(), List.of("listener"),
-                (data, points) -> data.server().listeners()
-                        .forEach((name, counts) -> points.add(value.applyAsLong(counts), name)));
+    private static Source perListener(ToLongFunction<ListenerMetrics> value) {
+        return (data, points) -> data.server().listeners()
+                .forEach((name, counts) -> points.add(value.applyAsLong(counts), name));
     }
 
     private static List<MetricDefinition> loops() {
@@ -228,39 +232,35 @@ final class BrokerMetrics {
 
     private static List<MetricDefinition> journal() {
         return List.of(
-                journalMetric(gauge("sluicemq_journal_position_bytes", "Position of the next journal record.", null),
-                        ServerMetricsSnapshot.JournalMetrics::endPosition),
-                journalMetric(gauge("sluicemq_journal_durable_position_bytes", "Last durable journal position.", null),
-                        ServerMetricsSnapshot.JournalMetrics::durablePosition),
+                gauge("sluicemq_journal_position_bytes", "Position of the next journal record.",
+                        ofJournal(JournalMetrics::endPosition)),
+                gauge("sluicemq_journal_durable_position_bytes", "Last durable journal position.",
+                        ofJournal(JournalMetrics::durablePosition)),
                 histogram("sluicemq_journal_sync_seconds", "Duration of journal syncs.",
                         (data, points) -> data.server().journal()
                                 .ifPresent(journal -> points.add(journal.syncNanos(), NANOS))),
                 histogram("sluicemq_journal_sync_batch_bytes", "Bytes made durable per journal sync.",
                         (data, points) -> data.server().journal()
                                 .ifPresent(journal -> points.add(journal.syncBytes(), 1))),
-                journalMetric(gauge("sluicemq_journal_segments", "Number of journal segments.", null),
-                        ServerMetricsSnapshot.JournalMetrics::segments),
-                journalMetric(gauge("sluicemq_journal_segment_bytes", "Disk space used by journal segments.", null),
-                        ServerMetricsSnapshot.JournalMetrics::segmentBytes),
-                journalMetric(gauge("sluicemq_journal_retained_bytes", "Size of live messages in the journal.", null),
-                        ServerMetricsSnapshot.JournalMetrics::retainedBytes),
+                gauge("sluicemq_journal_segments", "Number of journal segments.",
+                        ofJournal(JournalMetrics::segments)),
+                gauge("sluicemq_journal_segment_bytes", "Disk space used by journal segments.",
+                        ofJournal(JournalMetrics::segmentBytes)),
+                gauge("sluicemq_journal_retained_bytes", "Size of live messages in the journal.",
+                        ofJournal(JournalMetrics::retainedBytes)),
                 gauge("sluicemq_journal_limit_bytes",
                         "Journal size limit (`storage.max-size`); absent if unlimited.",
                         (data, points) -> data.server().journal()
                                 .filter(journal -> journal.limitBytes() >= 0)
                                 .ifPresent(journal -> points.add(journal.limitBytes()))),
-                journalMetric(gauge("sluicemq_disk_free_bytes", "Free space on the journal's file system.", null),
-                        ServerMetricsSnapshot.JournalMetrics::freeBytes),
-                journalMetric(gauge("sluicemq_disk_free_limit_bytes",
-                        "Minimum free disk space (`storage.disk-free-limit`).", null),
-                        ServerMetricsSnapshot.JournalMetrics::diskFreeLimitBytes));
+                gauge("sluicemq_disk_free_bytes", "Free space on the journal's file system.",
+                        ofJournal(JournalMetrics::freeBytes)),
+                gauge("sluicemq_disk_free_limit_bytes", "Minimum free disk space (`storage.disk-free-limit`).",
+                        ofJournal(JournalMetrics::diskFreeLimitBytes)));
     }
 
-    private static MetricDefinition journalMetric(MetricDefinition metric,
-            ToLongFunction<ServerMetricsSnapshot.JournalMetrics> value) {
-        return new MetricDefinition(
-                metric.name(), metric.type(), metric.help(), metric.labels(),
-                (data, points) -> data.server().journal().ifPresent(journal -> points.add(value.applyAsLong(journal))));
+    private static Source ofJournal(ToLongFunction<JournalMetrics> value) {
+        return (data, points) -> data.server().journal().ifPresent(journal -> points.add(value.applyAsLong(journal)));
     }
 
     // ---- per-queue metrics
@@ -283,26 +283,24 @@ final class BrokerMetrics {
                             byState(data, points, "unsettled", QueueView::unsettledBytes);
                             byState(data, points, "delayed", QueueView::delayedBytes);
                         }).by("virtual_host", "queue", "state"),
-                queue(gauge("sluicemq_queue_memory_bytes", "Size of the queue's ready messages in memory.", null),
-                        QueueView::residentBytes),
+                gauge("sluicemq_queue_memory_bytes", "Size of the queue's ready messages in memory.",
+                        perQueue(QueueView::residentBytes)).by(QUEUE_LABELS),
                 gauge("sluicemq_queue_oldest_message_age_seconds",
                         "Age of the oldest ready message; absent if there is none or paging makes it unknown."
                                 + " For `(others)`, the maximum.",
-                        BrokerMetrics::ages).by("virtual_host", "queue"),
-                queue(gauge("sluicemq_queue_consumers", "Consumers of a queue.", null), QueueView::consumers),
-                queue(gauge("sluicemq_queue_producers_blocked", "Producers blocked on the queue.", null),
-                        QueueView::blockedProducers),
-                queue(gauge("sluicemq_queue_paused", "1 if an operator has paused the queue, else 0.", null),
-                        queue -> queue.paused() ? 1 : 0),
+                        BrokerMetrics::ages).by(QUEUE_LABELS),
+                gauge("sluicemq_queue_consumers", "Consumers of a queue.",
+                        perQueue(QueueView::consumers)).by(QUEUE_LABELS),
+                gauge("sluicemq_queue_producers_blocked", "Producers blocked on the queue.",
+                        perQueue(QueueView::blockedProducers)).by(QUEUE_LABELS),
+                gauge("sluicemq_queue_paused", "1 if an operator has paused the queue, else 0.",
+                        perQueue(queue -> queue.paused() ? 1 : 0)).by(QUEUE_LABELS),
                 counter("sluicemq_queue_published_total", "Messages added to the queue.",
-                        (data, points) -> sums(data, points, queue -> queue.rates().in(), 0))
-                        .by("virtual_host", "queue"),
+                        perQueue(queue -> queue.rates().in(), data -> data.queueSums()[0])).by(QUEUE_LABELS),
                 counter("sluicemq_queue_delivered_total", "Messages delivered from the queue.",
-                        (data, points) -> sums(data, points, queue -> queue.rates().out(), 1))
-                        .by("virtual_host", "queue"),
+                        perQueue(queue -> queue.rates().out(), data -> data.queueSums()[1])).by(QUEUE_LABELS),
                 counter("sluicemq_queue_acknowledged_total", "Messages acknowledged by the queue's consumers.",
-                        (data, points) -> sums(data, points, queue -> queue.rates().acknowledged(), 2))
-                        .by("virtual_host", "queue"));
+                        perQueue(queue -> queue.rates().acknowledged(), data -> data.queueSums()[2])).by(QUEUE_LABELS));
     }
 
     private static void byState(MetricsScrapeData data, MetricSampleBuilder points, String state,
@@ -315,16 +313,19 @@ final class BrokerMetrics {
         }
     }
 
-    private static MetricDefinition queue(MetricDefinition metric, ToLongFunction<QueueView> value) {
-        return new MetricDefinition(
-                metric.name(), metric.type(), metric.help(), List.of("virtual_host", "queue"), (data, points) -> {
-                    for (QueueView queue : data.queues().selected()) {
-                        points.add(value.applyAsLong(queue), queue.descriptor().virtualHost(), queue.name());
-                    }
-                    if (!data.queues().others().isEmpty()) {
-                        points.add(data.queues().others().stream().mapToLong(value).sum(), "", OTHERS);
-                    }
-                });
+    private static Source perQueue(ToDoubleFunction<QueueView> value) {
+        return perQueue(value, data -> data.queues().others().stream().mapToDouble(value).sum());
+    }
+
+    private static Source perQueue(ToDoubleFunction<QueueView> value, ToDoubleFunction<MetricsScrapeData> others) {
+        return (data, points) -> {
+            for (QueueView queue : data.queues().selected()) {
+                points.add(value.applyAsDouble(queue), queue.descriptor().virtualHost(), queue.name());
+            }
+            if (!data.queues().others().isEmpty()) {
+                points.add(others.applyAsDouble(data), "", OTHERS);
+            }
+        };
     }
 
     private static void ages(MetricsScrapeData data, MetricSampleBuilder points) {
@@ -337,96 +338,73 @@ final class BrokerMetrics {
                 .ifPresent(age -> points.add(age / MILLIS, "", OTHERS));
     }
 
-    private static void sums(MetricsScrapeData data, MetricSampleBuilder points, ToLongFunction<QueueView> value,
-            int sumIndex) {
-        for (QueueView queue : data.queues().selected()) {
-            points.add(value.applyAsLong(queue), queue.descriptor().virtualHost(), queue.name());
-        }
-        if (!data.queues().others().isEmpty()) {
-            points.add(data.queueSums()[sumIndex], "", OTHERS);
-        }
-    }
-
     // ---- per-address metrics
 
     private static List<MetricDefinition> addresses() {
         return List.of(
                 gauge("sluicemq_addresses_aggregated", "Number of addresses aggregated under the label `(others)`.",
                         single(data -> data.addresses().others().size())),
-                address(gauge("sluicemq_address_used_bytes",
-                        "Bytes stored or reserved in an address that has a limit or blocked producers.", null),
-                        AddressMetrics::usedBytes),
-                address(gauge("sluicemq_address_used_messages", "Messages stored or reserved in the address.", null),
-                        AddressMetrics::usedMessages),
-                limit(gauge("sluicemq_address_limit_bytes",
-                        "Address size limit (in memory, for the `page` policy); absent if unlimited.", null),
-                        LimitsView::maxBytes),
-                limit(gauge("sluicemq_address_limit_messages", "Address message limit; absent if unlimited.", null),
-                        LimitsView::maxMessages),
-                limit(gauge("sluicemq_address_page_limit_bytes",
+                gauge("sluicemq_address_used_bytes",
+                        "Bytes stored or reserved in an address that has a limit or blocked producers.",
+                        perAddress(AddressMetrics::usedBytes)).by(ADDRESS_LABELS),
+                gauge("sluicemq_address_used_messages", "Messages stored or reserved in the address.",
+                        perAddress(AddressMetrics::usedMessages)).by(ADDRESS_LABELS),
+                gauge("sluicemq_address_limit_bytes",
+                        "Address size limit (in memory, for the `page` policy); absent if unlimited.",
+                        perLimit(LimitsView::maxBytes)).by(LIMIT_LABELS),
+                gauge("sluicemq_address_limit_messages", "Address message limit; absent if unlimited.",
+                        perLimit(LimitsView::maxMessages)).by(LIMIT_LABELS),
+                gauge("sluicemq_address_page_limit_bytes",
                         "Limit on memory and journal bytes together for the `page` policy; absent if unlimited.",
-                        null), LimitsView::pageLimitBytes),
-                address(gauge("sluicemq_address_credit_bytes",
-                        "Bytes reserved for producer credit; included in the used bytes.", null),
-                        AddressMetrics::creditBytes),
-                address(gauge("sluicemq_address_credit_messages", "Messages reserved for producer credit.", null),
-                        AddressMetrics::creditMessages),
-                address(gauge("sluicemq_address_producers_blocked", "Producers blocked on the address.", null),
-                        AddressMetrics::blockedProducers),
+                        perLimit(LimitsView::pageLimitBytes)).by(LIMIT_LABELS),
+                gauge("sluicemq_address_credit_bytes",
+                        "Bytes reserved for producer credit; included in the used bytes.",
+                        perAddress(AddressMetrics::creditBytes)).by(ADDRESS_LABELS),
+                gauge("sluicemq_address_credit_messages", "Messages reserved for producer credit.",
+                        perAddress(AddressMetrics::creditMessages)).by(ADDRESS_LABELS),
+                gauge("sluicemq_address_producers_blocked", "Producers blocked on the address.",
+                        perAddress(AddressMetrics::blockedProducers)).by(ADDRESS_LABELS),
                 gauge("sluicemq_address_max_blocked_seconds",
                         "Longest current wait of a blocked producer. For `(others)`, the maximum.",
-                        BrokerMetrics::blockedTimes).by("virtual_host", "address", "kind"),
+                        perAddress(address -> address.blockedMillis() / MILLIS, BrokerMetrics::maxBlockedSeconds))
+                        .by(ADDRESS_LABELS),
                 counter("sluicemq_address_dropped_total", "Messages dropped by the address-full policy.",
-                        (data, points) -> sums(data, points, 0, AddressMetrics::droppedMessages))
-                        .by("virtual_host", "address", "kind"),
+                        perAddress(AddressMetrics::droppedMessages, data -> data.addressSums()[0]))
+                        .by(ADDRESS_LABELS),
                 counter("sluicemq_address_refused_total", "Messages rejected by the address-full policy.",
-                        (data, points) -> sums(data, points, 1, AddressMetrics::rejectedMessages))
-                        .by("virtual_host", "address", "kind"));
+                        perAddress(AddressMetrics::rejectedMessages, data -> data.addressSums()[1]))
+                        .by(ADDRESS_LABELS));
     }
 
-    private static MetricDefinition address(MetricDefinition metric, ToLongFunction<AddressMetrics> value) {
-        return new MetricDefinition(
-                metric.name(), metric.type(), metric.help(), List.of("virtual_host", "address", "kind"),
-                (data, points) -> {
-                    for (AddressMetrics each : data.addresses().selected()) {
-                        points.add(value.applyAsLong(each), each.virtualHost(), each.address(), each.kind());
-                    }
-                    if (!data.addresses().others().isEmpty()) {
-                        points.add(data.addresses().others().stream().mapToLong(value).sum(), "", OTHERS, "");
-                    }
-                });
+    private static Source perAddress(ToDoubleFunction<AddressMetrics> value) {
+        return perAddress(value, data -> data.addresses().others().stream().mapToDouble(value).sum());
+    }
+
+    private static Source perAddress(ToDoubleFunction<AddressMetrics> value,
+            ToDoubleFunction<MetricsScrapeData> others) {
+        return (data, points) -> {
+            for (AddressMetrics each : data.addresses().selected()) {
+                points.add(value.applyAsDouble(each), each.virtualHost(), each.address(), each.kind());
+            }
+            if (!data.addresses().others().isEmpty()) {
+                points.add(others.applyAsDouble(data), "", OTHERS, "");
+            }
+        };
     }
 
     /** Limits have no aggregate series, because their sum is meaningless. */
-    private static MetricDefinition limit(MetricDefinition metric, ToLongFunction<LimitsView> value) {
-        return new MetricDefinition(
-                metric.name(), metric.type(), metric.help(), List.of("virtual_host", "address", "kind", "policy"),
-                (data, points) -> {
-                    for (AddressMetrics each : data.addresses().selected()) {
-                        long limit = value.applyAsLong(each.limits());
-                        if (limit >= 0) {
-                            points.add(
-                                    limit, each.virtualHost(), each.address(), each.kind(), each.limits().policy());
-                        }
-                    }
-                });
+    private static Source perLimit(ToLongFunction<LimitsView> value) {
+        return (data, points) -> {
+            for (AddressMetrics each : data.addresses().selected()) {
+                long limit = value.applyAsLong(each.limits());
+                if (limit >= 0) {
+                    points.add(limit, each.virtualHost(), each.address(), each.kind(), each.limits().policy());
+                }
+            }
+        };
     }
 
-    private static void blockedTimes(MetricsScrapeData data, MetricSampleBuilder points) {
-        for (AddressMetrics each : data.addresses().selected()) {
-            points.add(each.blockedMillis() / MILLIS, each.virtualHost(), each.address(), each.kind());
-        }
-        data.addresses().others().stream().mapToLong(AddressMetrics::blockedMillis).max()
-                .ifPresent(wait -> points.add(wait / MILLIS, "", OTHERS, ""));
-    }
-
-    private static void sums(MetricsScrapeData data, MetricSampleBuilder points, int sumIndex,
-            ToLongFunction<AddressMetrics> value) {
-        for (AddressMetrics each : data.addresses().selected()) {
-            points.add(value.applyAsLong(each), each.virtualHost(), each.address(), each.kind());
-        }
-        if (!data.addresses().others().isEmpty()) {
-            points.add(data.addressSums()[sumIndex], "", OTHERS, "");
-        }
+    private static double maxBlockedSeconds(MetricsScrapeData data) {
+        return data.addresses().others().stream().mapToLong(AddressMetrics::blockedMillis).max().orElse(0) / MILLIS;
     }
 }
