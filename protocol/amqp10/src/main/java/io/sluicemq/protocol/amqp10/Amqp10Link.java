@@ -4,12 +4,11 @@ import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
-import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
-import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Detach;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Flow;
@@ -21,7 +20,7 @@ import org.apache.qpid.protonj2.types.transport.LinkError;
  * <p>Invariant: each side detaches once; the handle is freed after both have and the link's resources are released.
  */
 @LoopOwned
-abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, ControlMessageLink, ManagementResponseLink {
+abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, ManagementResponseLink {
 
     private enum Phase {
         /** The peer's attach is being processed. */
@@ -50,10 +49,6 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, ControlMess
     /** The previous link with this name, which must be released before this one opens. */
     private Amqp10Link predecessor;
     private Amqp10Link successor;
-    /** The broker-wide claim on the link name; null if the terminus does not outlive the connection. */
-    private LinkNameClaim claim;
-    private boolean claimGranted;
-    private boolean claimReleased;
     private boolean stolen;
 
     Amqp10Link(Amqp10Session session, Attach attach, int handle) {
@@ -234,7 +229,7 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, ControlMess
     }
 
     /** Called when another link attaches with the same name (§2.6.1). */
-    private void stolen() {
+    final void stolen() {
         stolen = true;
         String reason = "link stolen: another link named '" + name + "' was attached";
         refuse(LinkError.STOLEN, reason);
@@ -252,91 +247,6 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, ControlMess
 
     final boolean isStolen() {
         return stolen;
-    }
-
-    // ---- broker-wide name claim
-
-    /**
-     * Claims the name for a terminus that outlives the connection. {@link #onClaimGranted} or {@link #onClaimFailed} follows.
-     */
-    final void claim() {
-        claim = new LinkNameClaim(
-                connection().key(this), connection().loop(), connection().user().usage().suspendedLinks(),
-                new ClaimListener());
-        connection().links().claim(connection().loop(), claim);
-    }
-
-    final boolean hasClaim() {
-        return claim != null;
-    }
-
-    /** If true, the suspended state now belongs to another event loop. */
-    final boolean isClaimReleased() {
-        return claimReleased;
-    }
-
-    /** Frees the name and passes on the suspended state, if any. The link must have no requests in flight. */
-    final void releaseClaim(SuspendedLinkState state) {
-        if (claimGranted) {
-            claimGranted = false;
-            claimReleased = true;
-            connection().links().release(connection().loop(), claim, state);
-        }
-    }
-
-    /** Forwards a late outcome to the current owner of the suspended state. */
-    final void forwardOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
-        connection().links().outcome(connection().loop(), claim.key(), delivery, outcome);
-    }
-
-    /** Forwards a consumer timeout to the current owner of the suspended state. */
-    final void forwardAckTimeout(String reason) {
-        connection().links().ackTimeout(connection().loop(), claim.key(), reason);
-    }
-
-    /** Called when a delivery sent by a previous link exceeds the consumer timeout. */
-    void onSuspendedAckTimeout(String reason) {
-        throw new IllegalStateException("this link type has no suspended outgoing deliveries");
-    }
-
-    void onClaimGranted(SuspendedLinkState state) {
-        throw new IllegalStateException("this link type does not claim its name");
-    }
-
-    /** Called when a later link took the name first. */
-    void onClaimFailed() {
-        throw new IllegalStateException("this link type does not claim its name");
-    }
-
-    /** Called when a delivery received by the previous link reaches an outcome. */
-    void onSuspendedOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
-        throw new IllegalStateException("this link type has no suspended incoming deliveries");
-    }
-
-    private final class ClaimListener implements LinkNameClaim.Listener {
-        @Override
-        public void onGranted(SuspendedLinkState state) {
-            claimGranted = true;
-            onClaimGranted(state);
-        }
-
-        @Override
-        public void onAckTimeout(String reason) {
-            onSuspendedAckTimeout(reason);
-        }
-
-        @Override
-        public void onStolen(boolean granted) {
-            Amqp10Link.this.stolen();
-            if (!granted) {
-                onClaimFailed();
-            }
-        }
-
-        @Override
-        public void onOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
-            onSuspendedOutcome(delivery, outcome);
-        }
     }
 
     // ---- detach, by either side
@@ -386,15 +296,12 @@ abstract sealed class Amqp10Link permits ProducerLink, ConsumerLink, ControlMess
         }
     }
 
-    /** Returns a callback that runs {@code done} after terminus cleanup and saves any error for the detach frame. */
-    final TerminusCallback<Void> cleanupCallback(Runnable done) {
-        return TerminusCallback.of(_ -> done.run(), error -> {
-            connection().log().log(LogEvent.LINK_CLEANUP_FAILED,
-                    "Failed to delete the subscription or temporary destination of link '{}': {}", name,
-                    error.description());
-            cleanupError = error.toCondition();
-            done.run();
-        });
+    /** Records that the terminus could not be deleted, which the broker's detach reports. */
+    final void onCleanupFailed(Amqp10Error error) {
+        connection().log().log(LogEvent.LINK_CLEANUP_FAILED,
+                "Failed to delete the subscription or temporary destination of link '{}': {}", name,
+                error.description());
+        cleanupError = error.toCondition();
     }
 
     final void onReleased() {

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
@@ -19,8 +20,6 @@ import io.sluicemq.protocol.amqp10.terminus.ResolvedSource;
 import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import io.sluicemq.protocol.common.connection.OutputScheduler;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.UnsignedLong;
@@ -43,7 +42,7 @@ import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
  * the socket or in its session for the transfer window.
  */
 @LoopOwned
-sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputScheduler.Source
+sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, OutputScheduler.Source
         permits PeerConsumerLink {
 
     /** Limits retries when the source queue is deleted between resolving and subscribing. */
@@ -52,7 +51,6 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
     private static final Symbol PRIORITY = Symbol.valueOf("priority");
     private static final Symbol TXN_ID = Symbol.valueOf("txn-id");
 
-    private final Attach remoteAttach;
     private final boolean presettles;
     /** The receiver's max-message-size, unsigned; 0 means unlimited. */
     private final long maxMessageBytes;
@@ -67,17 +65,11 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
 
     private ResolvedSource node;
     private ConsumerHandle consumer;
-    /** State inherited but not yet restored, or state to pass on to the next link; may be null. */
-    private SuspendedLinkState suspended;
     private Flow earlyFlow;
-    private boolean resolving;
     private int attempts;
-    private LinkEndCause endCause;
-    private boolean orderlyEnd;
     /** Why the broker revokes all deliveries, including those with uncommitted outcomes; otherwise null. */
     private Amqp10Error revocation;
 
-    private DetachedDeliveries detached;
     private TerminusExpiryPolicy expiryPolicy;
     /** If true, there are no deliveries to revoke. */
     private boolean queueDeleted;
@@ -100,7 +92,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
 
     ConsumerLink(Amqp10Session session, Attach attach, int handle) {
         super(session, attach, handle);
-        this.remoteAttach = attach;
+
         this.outcomes = new ConsumerDispositionHandler(this, attach.getSource());
         this.presettles = attach.getSenderSettleMode() == SenderSettleMode.SETTLED;
         this.maxMessageBytes = attach.getMaxMessageSize() == null ? 0 : attach.getMaxMessageSize().longValue();
@@ -138,58 +130,24 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
     // ---- attach
 
     @Override
-    void open() {
-        Source requested = remoteAttach.getSource();
-        resolving = true;
-        if (requested != null && LinkRetention.seconds(requested) != 0) {
-            claim();
-        } else {
-            findSource();
-        }
+    long retentionSeconds() {
+        return remoteAttach().getSource() == null ? 0 : LinkRetention.seconds(remoteAttach().getSource());
     }
 
     @Override
-    void onClaimGranted(SuspendedLinkState retained) {
-        suspended = retained;
-        if (!pending()) {
-            resolving = false;
-            releaseTerminus();
-        } else if (retained == null) {
-            findSource();
-        } else {
-            suspended = null;
-            resuming.restore(retained, remoteAttach.getUnsettled(), !presettles, this::onReconciled);
-        }
+    void restore(SuspendedLinkState retained) {
+        resuming.inherit(retained);
+        continueAttach(() -> resuming.restore(!presettles, () -> continueAttach(this::resolve)));
     }
 
     @Override
-    void onClaimFailed() {
-        resolving = false;
-        releaseTerminus();
-    }
-
-    /** Called once the in-doubt deliveries of the previous link are settled. */
-    private void onReconciled() {
-        if (pending()) {
-            findSource();
-        } else {
-            resolving = false;
-            cancel();
-        }
-    }
-
-    private void findSource() {
-        Source requested = remoteAttach.getSource();
+    void resolve() {
+        Source requested = remoteAttach().getSource();
         TerminusCallback<ResolvedSource> callback = TerminusCallback.of(found -> {
             node = found;
             expiryPolicy = found.response().getExpiryPolicy();
-            if (pending()) {
-                subscribe();
-            } else {
-                resolving = false;
-                cancel();
-            }
-        }, this::refuseOrEnd);
+            continueAttach(this::subscribe);
+        }, this::failAttach);
         if (requested == null) {
             connection().termini().lookup(name(), callback);
         } else {
@@ -197,48 +155,34 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
         }
     }
 
-    private void refuseOrEnd(Amqp10Error error) {
-        resolving = false;
-        if (pending()) {
-            refuse(error.condition(), error.description());
-        } else {
-            cancel();
-        }
-    }
-
     private void subscribe() {
         if (node.lifetime() == ResolvedSource.QueueLifetime.LOOKED_UP) {
-            resolving = false;
-            attach();
+            finishAttach(this::attach);
             return;
         }
-        connection().session().consumers().subscribe(node.consumer(presettles, priority()), this, Callback.of(opened -> {
-            resolving = false;
+        ConsumerSpec spec = node.consumer(presettles, priority());
+        connection().session().consumers().subscribe(spec, this, Callback.of(opened -> {
             consumer = opened;
             resuming.requeueUndeliverable();
-            if (pending()) {
-                attach();
-            } else {
-                cancel();
-            }
+            finishAttach(this::attach);
         }, error -> {
             if (error instanceof BrokerError.NotFound && mayRetry()) {
                 // For example, a shared subscription just lost its last link and must be recreated.
                 connection().termini().onQueueLost(node);
                 node = null;
-                findSource();
-                return;
+                resolve();
+            } else {
+                failAttach(Amqp10Error.of(error));
             }
-            refuseOrEnd(Amqp10Error.of(error));
         }));
     }
 
     private boolean mayRetry() {
-        return pending() && !remoteAttach.getSource().isDynamic() && ++attempts < MAX_RESOLVE_ATTEMPTS;
+        return pending() && !remoteAttach().getSource().isDynamic() && ++attempts < MAX_RESOLVE_ATTEMPTS;
     }
 
     private int priority() {
-        Map<Symbol, Object> properties = remoteAttach.getProperties();
+        Map<Symbol, Object> properties = remoteAttach().getProperties();
         return properties != null && properties.get(PRIORITY) instanceof Number number ? number.intValue() : 0;
     }
 
@@ -249,11 +193,11 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
                         ? SenderSettleMode.SETTLED
                         : SenderSettleMode.UNSETTLED)
                 .setReceiverSettleMode(
-                        remoteAttach.getReceiverSettleMode() == ReceiverSettleMode.SECOND
+                        remoteAttach().getReceiverSettleMode() == ReceiverSettleMode.SECOND
                                 ? ReceiverSettleMode.SECOND
                                 : ReceiverSettleMode.FIRST)
                 .setInitialDeliveryCount(0)
-                .setTarget(remoteAttach.getTarget() instanceof Target target
+                .setTarget(remoteAttach().getTarget() instanceof Target target
                         ? target
                         : null);
     }
@@ -642,14 +586,10 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
     }
 
     @Override
-    void release(LinkEndCause end, boolean orderly) {
-        endCause = end;
-        orderlyEnd = orderly;
+    void onEnded(LinkEndCause cause, boolean orderly) {
+        resuming.onEnded(orderly);
         connection().output().remove(this);
         session().unblock(this);
-        if (!resolving) {
-            cancel();
-        }
     }
 
     /** Stops using the consumer and requeues the deliveries that are not in the session's unsettled map. */
@@ -664,7 +604,8 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
         }
     }
 
-    void cancel() {
+    @Override
+    void cleanUp() {
         if (consumer == null) {
             releaseDeliveries();
             releaseTerminus();
@@ -677,14 +618,6 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
         }));
     }
 
-    /** Returns whether unsettled deliveries are retained for a link that reattaches under this name. */
-    private boolean retainsUnsettled() {
-        return hasClaim()
-                && revocation == null
-                && (endCause == LinkEndCause.DETACHED || endCause == LinkEndCause.SESSION_ENDED
-                        || endCause == LinkEndCause.FAILED && isStolen());
-    }
-
     private void releaseDeliveries() {
         if (revocation != null) {
             connection().transactions().revoke(this);
@@ -695,7 +628,7 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
         }
         boolean partly = current.isInProgress();
         current.stop();
-        if (partly && retainsUnsettled() && session().sent().get(current.id()) != null) {
+        if (partly && resuming.retainsUnsettled() && session().sent().get(current.id()) != null) {
             pending.poll(); // already in the session's unsettled map
             partly = false;
         }
@@ -711,65 +644,32 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
             }
             partly = false;
         }
-        Source source = remoteAttach.getSource();
-        boolean live = endCause == LinkEndCause.DETACHED && endError() == null && revocation == null && !isStolen();
-        if (live && session().isOpen() && source != null && LinkRetention.survivesDetach(source)) {
-            detached = DetachedDeliveries.hold(
-                    this, LinkRetention.seconds(source), () -> releaseDetached(LinkEndCause.FAILED));
-        }
-        if (detached == null) {
-            releaseUnsettled(0);
-        }
+        resuming.holdOrReleaseUnsettled();
     }
 
     @Override
     boolean hasDetachedDeliveries() {
-        return detached != null;
+        return resuming.hasDetached();
     }
 
     @Override
     void releaseDetached(LinkEndCause cause) {
-        if (detached != null) {
-            long elapsedSeconds = detached.close();
-            detached = null;
-            endCause = cause;
-            releaseUnsettled(elapsedSeconds);
-            releaseClaim(suspended);
-        }
+        resuming.releaseDetached(cause);
     }
 
     final void removeSettled(OutgoingDelivery sent) {
-        if (session().sent().remove(sent.id()) != null && detached != null && detached.onSettled()) {
-            releaseDetached(LinkEndCause.DETACHED);
+        if (session().sent().remove(sent.id()) != null) {
+            resuming.onSettled();
         }
     }
 
-    /** Suspends or settles the deliveries that have no outcome. {@code elapsedSeconds} shortens their retention. */
-    private void releaseUnsettled(long elapsedSeconds) {
-        List<SuspendedLinkState.Outgoing> retained = new ArrayList<>();
-        session().sent().forEach(sent -> {
-            if (sent.link() == this && !sent.isOutcomePending()) {
-                removeUnsettled(sent.id());
-                if (retainsUnsettled() && retained.size() < ResumableLinkRegistry.MAX_DELIVERIES_PER_LINK) {
-                    retained.add(suspend(sent));
-                } else {
-                    connection().settleLater(
-                            sent.delivery(),
-                            outcomes.outcomeAtLinkEnd(expiryPolicy, endCause, orderlyEnd));
-                }
-            }
-        });
-        resuming.end(retainsUnsettled(), retained);
-        if (!retained.isEmpty()) {
-            long seconds = LinkRetention.seconds(remoteAttach.getSource());
-            suspended = new SuspendedLinkState(
-                    List.of(), retained, resuming.epoch(),
-                    seconds < 0 ? seconds : Math.max(0, seconds - elapsedSeconds));
-        }
+    /** Returns the expiry policy of the resolved source, or null. */
+    final TerminusExpiryPolicy expiryPolicy() {
+        return expiryPolicy;
     }
 
     /** Also records the revocation, so that a transaction cannot commit a late acknowledgement. */
-    private void removeUnsettled(int deliveryId) {
+    final void removeUnsettled(int deliveryId) {
         session().sent().remove(deliveryId);
         if (revocation != null) {
             session().onRevoked(deliveryId, revocation);
@@ -778,39 +678,18 @@ sealed class ConsumerLink extends Amqp10Link implements ConsumerTarget, OutputSc
         }
     }
 
-    private SuspendedLinkState.Outgoing suspend(OutgoingDelivery sent) {
-        return sent.delivery() instanceof CrossConnectionDelivery moved
-                ? new SuspendedLinkState.Outgoing(sent.tag(), moved.original(), moved.loop(), orderlyEnd)
-                : new SuspendedLinkState.Outgoing(sent.tag(), sent.delivery(), connection().loop(), orderlyEnd);
-    }
-
     private void releaseTerminus() {
-        if (suspended != null && endCause == LinkEndCause.CLOSED) {
-            // The link was closed before it restored the inherited state.
-            suspended.discard(connection().loop());
-            suspended = null;
-        }
-        if (detached == null) {
-            releaseClaim(suspended);
-        }
-        if (node != null && node.lifetime() == ResolvedSource.QueueLifetime.LOOKED_UP
-                && endCause == LinkEndCause.CLOSED) {
-            connection().discardSuspended(this);
-        }
+        resuming.releaseClaim();
         if (node == null) {
             onReleased();
             return;
         }
         ResolvedSource source = node;
         node = null;
-        if (endCause == LinkEndCause.DETACHED && source.endsWithSession()) {
-            connection().detachedTermini().add(
-                    this, source.response().getExpiryPolicy(), (cause, done) -> end(source, cause, done));
+        if (source.lifetime() == ResolvedSource.QueueLifetime.LOOKED_UP && endCause() == LinkEndCause.CLOSED) {
+            connection().discardSuspended(this);
         }
-        end(source, endCause, this::onReleased);
-    }
-
-    private void end(ResolvedSource ended, LinkEndCause cause, Runnable done) {
-        connection().termini().onLinkEnded(ended, cause, cleanupCallback(done));
+        endTerminus(source.endsWithSession(), source.response().getExpiryPolicy(),
+                (cause, done) -> connection().termini().onLinkEnded(source, cause, done));
     }
 }

@@ -16,6 +16,7 @@ import org.apache.qpid.protonj2.types.messaging.Released;
 import org.apache.qpid.protonj2.types.transactions.TransactionalState;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.apache.qpid.protonj2.types.transport.Transfer;
 
 /** The unsettled deliveries that a producer link inherits on resume and passes on when it ends (part 2, §2.6.13). */
 @LoopOwned
@@ -28,6 +29,12 @@ final class IncomingResumeState {
     private static final int UNSETTLED_ENTRY_BYTES = 10;
 
     private final ProducerLink link;
+    /**
+     * The tags by which a later link can resume unsettled deliveries. §2.6.12 requires all tags to be unique, but
+     * protonj2-client 1.0.0 repeats them, so only inherited tags and those of a link with a claim are checked.
+     */
+    private final Set<ByteBuffer> tags = new HashSet<>();
+
     private Map<ByteBuffer, IncomingDelivery> resumable = Map.of();
     /** Deliveries from another connection whose outcome is still pending. */
     private final Map<SuspendedLinkState.Incoming, IncomingDelivery> awaited = new HashMap<>(0);
@@ -52,9 +59,9 @@ final class IncomingResumeState {
      *
      * @param unsettled the peer's unsettled map, or null
      * @param second whether the link's rcv-settle-mode is second
-     * @return the tags in use
+     * @return the number of inherited deliveries
      */
-    Set<ByteBuffer> addUnsettledMap(Attach response, Map<Binary, DeliveryState> unsettled, boolean second) {
+    int addUnsettledMap(Attach response, Map<Binary, DeliveryState> unsettled, boolean second) {
         Set<ByteBuffer> known = new HashSet<>();
         if (unsettled != null) {
             for (Binary tag : unsettled.keySet()) {
@@ -65,7 +72,7 @@ final class IncomingResumeState {
                 ? fromSuspended(known, second)
                 : new LinkedHashMap<>(connection().suspendedLinks().take(link.name(), known));
         if (resumable.isEmpty()) {
-            return Set.of();
+            return 0;
         }
         Map<Binary, DeliveryState> states = new LinkedHashMap<>();
         int freeBytes = connection().peerFrameMax() - ATTACH_BYTES - 4 * link.name().length();
@@ -82,7 +89,8 @@ final class IncomingResumeState {
                     state instanceof Accepted || state instanceof Released ? state : null);
         }
         response.setUnsettled(states);
-        return Set.copyOf(resumable.keySet());
+        tags.addAll(resumable.keySet());
+        return resumable.size();
     }
 
     private Map<ByteBuffer, IncomingDelivery> fromSuspended(Set<ByteBuffer> known, boolean second) {
@@ -104,27 +112,69 @@ final class IncomingResumeState {
         return taken;
     }
 
-    /** Returns null if the tag is unknown. */
-    IncomingDelivery resume(ByteBuffer tag) {
-        return resumable.remove(tag);
+    boolean isTagInUse(ByteBuffer tag) {
+        return tags.contains(tag);
     }
 
-    /** Records a late outcome. Returns the delivery if the peer has resumed it and must be notified, otherwise null. */
-    IncomingDelivery outcome(SuspendedLinkState.Incoming arrived, DeliveryState outcome) {
+    void onReceived(ByteBuffer tag) {
+        if (link.hasClaim()) {
+            tags.add(tag);
+        }
+    }
+
+    void onSettled(ByteBuffer tag) {
+        tags.remove(tag);
+    }
+
+    /** Starts a resumed delivery. Returns it if more transfers follow, and otherwise null. */
+    PartialDelivery onFirstTransfer(Transfer transfer, ByteBuffer tag, boolean settled) {
+        PartialDelivery resumed = new PartialDelivery(transfer, tag);
+        resumed.resumes = true;
+        resumed.settled = settled || transfer.getAborted();
+        if (transfer.getMore() && !transfer.getAborted()) {
+            return resumed;
+        }
+        resume(resumed);
+        return null;
+    }
+
+    /** Handles a resumed delivery after its last transfer. Unknown deliveries are ignored (§2.7.5, resume). */
+    void resume(PartialDelivery resumed) {
+        link.credit().spend();
+        link.credit().releaseUnused();
+        IncomingDelivery received = resumable.remove(resumed.tag);
+        if (received != null && resumed.settled) {
+            tags.remove(resumed.tag);
+            link.onInheritedSettled();
+            received.markSettled();
+        } else if (received != null) {
+            received.resume(link, resumed.id);
+            link.session().received().add(resumed.id, received);
+            if (received.outcome() != null) {
+                link.finish(received, received.outcome());
+            }
+        }
+        link.replenishCredit();
+    }
+
+    /** Records the late outcome of a suspended delivery, and notifies the peer if it has resumed the delivery. */
+    void onOutcome(SuspendedLinkState.Incoming arrived, DeliveryState outcome) {
+        if (link.isClaimReleased()) {
+            link.forwardOutcome(arrived, outcome);
+            return;
+        }
         IncomingDelivery received = awaited.remove(arrived);
         if (received == null) {
             arrived.outcome(outcome); // still suspended and owned by this link
-            return null;
-        }
-        if (resumable.containsValue(received)) {
+        } else if (resumable.containsValue(received)) {
             received.outcome(outcome);
-            return null;
+        } else {
+            link.finish(received, outcome);
         }
-        return received;
     }
 
-    /** Suspends the unsettled deliveries, unless the link was closed. The lifetime applies across connections. */
-    void end(LinkEndCause cause, long lifetimeSeconds) {
+    /** Suspends the unsettled deliveries, unless the link was closed. */
+    void end(LinkEndCause cause) {
         if (cause == LinkEndCause.CLOSED) {
             resumable.values().forEach(IncomingDelivery::markSettled);
             resumable = Map.of();
@@ -136,7 +186,7 @@ final class IncomingResumeState {
             return;
         }
         if (link.hasClaim()) {
-            suspend(unsettled, lifetimeSeconds);
+            suspend(unsettled, link.retentionSeconds());
         } else {
             connection().suspendedLinks().suspend(link.name(), unsettled);
         }

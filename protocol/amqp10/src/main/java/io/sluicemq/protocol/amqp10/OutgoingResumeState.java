@@ -6,6 +6,8 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.amqp10.terminus.LinkRetention;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -16,13 +18,14 @@ import java.util.Map;
 import org.apache.qpid.protonj2.types.Binary;
 import org.apache.qpid.protonj2.types.messaging.Modified;
 import org.apache.qpid.protonj2.types.messaging.Rejected;
+import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 
 /**
- * The deliveries that a consumer link inherits on resume (part 2, §2.6.13). Each is resent, or has its outcome
- * confirmed, in the original order.
+ * The deliveries that a consumer link inherits on resume and passes on when it ends (part 2, §2.6.13). Each inherited
+ * delivery is resent, or has its outcome confirmed, in the original order.
  *
  * <p>Invariant: an entry with an outcome is settled in its queue at the latest when the link subscribes or ends. The
  * caller that removes any other entry must settle it.
@@ -40,6 +43,10 @@ final class OutgoingResumeState {
     private final List<UndeliverableHere> undeliverable = new ArrayList<>(0);
     private int total;
     private int epoch;
+    /** State inherited but not yet restored, or state to pass on to the next link; may be null. */
+    private SuspendedLinkState suspended;
+    private DetachedDeliveries detached;
+    private boolean orderlyEnd;
 
     /** @param outcome the receiver's outcome; null if the delivery must be resent */
     private record Entry(
@@ -52,15 +59,25 @@ final class OutgoingResumeState {
         this.link = link;
     }
 
+    /** @param state the state of the previous link, or null */
+    void inherit(SuspendedLinkState state) {
+        suspended = state;
+    }
+
     /**
      * Settles the deliveries that the peer has an outcome for or does not list, and schedules the listed ones to
      * resume.
      *
-     * @param unsettled the peer's unsettled map, or null
      * @param resend whether deliveries may be resent; otherwise they are requeued
      * @param then runs when the settlements are final, so that requeued messages are in place before consuming starts
      */
-    void restore(SuspendedLinkState retained, Map<Binary, DeliveryState> unsettled, boolean resend, Runnable then) {
+    void restore(boolean resend, Runnable then) {
+        SuspendedLinkState retained = suspended;
+        if (retained == null) {
+            then.run();
+            return;
+        }
+        suspended = null;
         Loop current = link.connection().loop();
         Completion resolved = new Completion(current) {
             @Override
@@ -68,7 +85,7 @@ final class OutgoingResumeState {
                 then.run();
             }
         };
-        Map<Long, DeliveryState> known = statesByTag(unsettled);
+        Map<Long, DeliveryState> known = statesByTag(link.remoteAttach().getUnsettled());
         epoch = retained.epoch() + 1;
         for (SuspendedLinkState.Outgoing each : retained.outgoing()) {
             CrossConnectionDelivery delivery =
@@ -159,11 +176,6 @@ final class OutgoingResumeState {
         return total;
     }
 
-    /** Returns the number of times the link has resumed. */
-    int epoch() {
-        return epoch;
-    }
-
     /** Returns a tag that cannot collide with those of previous links. */
     long newTag(int deliveryId) {
         return (long) epoch << Integer.SIZE | Integer.toUnsignedLong(deliveryId);
@@ -211,8 +223,98 @@ final class OutgoingResumeState {
         due.poll();
     }
 
+    // ---- the end of the link
+
+    /** @param orderly whether the peer knows which deliveries it received */
+    void onEnded(boolean orderly) {
+        orderlyEnd = orderly;
+    }
+
+    /** Returns whether unsettled deliveries are retained for a link that reattaches under this name. */
+    boolean retainsUnsettled() {
+        LinkEndCause cause = link.endCause();
+        return link.hasClaim()
+                && link.revocation() == null
+                && (cause == LinkEndCause.DETACHED || cause == LinkEndCause.SESSION_ENDED
+                        || cause == LinkEndCause.FAILED && link.isStolen());
+    }
+
+    /** Keeps the unsettled deliveries as {@link DetachedDeliveries} if the source allows it, or releases them. */
+    void holdOrReleaseUnsettled() {
+        Source source = link.remoteAttach().getSource();
+        boolean live = link.endCause() == LinkEndCause.DETACHED && link.endError() == null && link.revocation() == null
+                && !link.isStolen();
+        if (live && link.session().isOpen() && source != null && LinkRetention.survivesDetach(source)) {
+            detached = DetachedDeliveries.hold(link, link.retentionSeconds(), () -> releaseDetached(LinkEndCause.FAILED));
+        }
+        if (detached == null) {
+            releaseUnsettled(0);
+        }
+    }
+
+    boolean hasDetached() {
+        return detached != null;
+    }
+
+    /** Called for each delivery that the peer settles. */
+    void onSettled() {
+        if (detached != null && detached.onSettled()) {
+            releaseDetached(LinkEndCause.DETACHED);
+        }
+    }
+
+    void releaseDetached(LinkEndCause cause) {
+        if (detached != null) {
+            long elapsedSeconds = detached.close();
+            detached = null;
+            link.setEndCause(cause);
+            releaseUnsettled(elapsedSeconds);
+            link.releaseClaim(suspended);
+        }
+    }
+
+    /** Passes the suspended state on, unless the link still has detached deliveries. */
+    void releaseClaim() {
+        if (suspended != null && link.endCause() == LinkEndCause.CLOSED) {
+            // The link was closed before it restored the inherited state.
+            suspended.discard(link.connection().loop());
+            suspended = null;
+        }
+        if (detached == null) {
+            link.releaseClaim(suspended);
+        }
+    }
+
+    /** Suspends or settles the deliveries that have no outcome. {@code elapsedSeconds} shortens their retention. */
+    private void releaseUnsettled(long elapsedSeconds) {
+        List<SuspendedLinkState.Outgoing> retained = new ArrayList<>();
+        link.session().sent().forEach(sent -> {
+            if (sent.link() == link && !sent.isOutcomePending()) {
+                link.removeUnsettled(sent.id());
+                if (retainsUnsettled() && retained.size() < ResumableLinkRegistry.MAX_DELIVERIES_PER_LINK) {
+                    retained.add(suspend(sent));
+                } else {
+                    Outcome outcome = link.outcomes().outcomeAtLinkEnd(link.expiryPolicy(), link.endCause(), orderlyEnd);
+                    link.connection().settleLater(sent.delivery(), outcome);
+                }
+            }
+        });
+        releaseUnsent(retainsUnsettled(), retained);
+        if (!retained.isEmpty()) {
+            long seconds = link.retentionSeconds();
+            suspended = new SuspendedLinkState(
+                    List.of(), retained, epoch, seconds < 0 ? seconds : Math.max(0, seconds - elapsedSeconds));
+        }
+    }
+
+    private SuspendedLinkState.Outgoing suspend(OutgoingDelivery sent) {
+        return sent.delivery() instanceof CrossConnectionDelivery moved
+                ? new SuspendedLinkState.Outgoing(sent.tag(), moved.original(), moved.loop(), orderlyEnd)
+                : new SuspendedLinkState.Outgoing(sent.tag(), sent.delivery(), link.connection().loop(), orderlyEnd);
+    }
+
     /** Adds the unsent deliveries to {@code retained} if {@code retain} is set; otherwise requeues them. */
-    void end(boolean retain, List<SuspendedLinkState.Outgoing> retained) {
+    private void releaseUnsent(boolean retain, List<SuspendedLinkState.Outgoing> retained) {
         requeueUndeliverable();
         for (Entry each : due) {
             if (each.outcome != null) {

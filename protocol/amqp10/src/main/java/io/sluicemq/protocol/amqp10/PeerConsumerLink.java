@@ -18,7 +18,6 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
     /** Credit counts messages, so credit that was granted for small ones could fill the peer's memory with large ones. */
     private static final long MAX_UNSETTLED_BYTES = 4 << 20;
 
-    private final Attach remote;
     private PeerSender.Handler handler;
     private String queue = "";
     private long unsettledBytes;
@@ -29,19 +28,19 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
     /** @param handler null if the peer initiates the link */
     PeerConsumerLink(Amqp10Session session, Attach remote, int handle, PeerSender.Handler handler) {
         super(session, remote, handle);
-        this.remote = remote;
+
         this.handler = handler;
     }
 
     @Override
     void open() {
         if (handler == null) {
-            handler = (PeerSender.Handler) connection().initiator().accept(this, remote);
-        } else if (remote.getTarget() == null) {
+            handler = (PeerSender.Handler) connection().initiator().accept(this, remoteAttach());
+        } else if (remoteAttach().getTarget() == null) {
             return; // refused; the detach that follows has the reason (§2.6.3)
         }
         if (handler != null) {
-            handler.onAttach(this, remote);
+            handler.onAttach(this, remoteAttach());
         }
     }
 
@@ -162,7 +161,7 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
     }
 
     @Override
-    void cancel() {
+    void cleanUp() {
         session().sent().forEach(sent -> {
             if (sent.link() == this) {
                 session().sent().remove(sent.id());

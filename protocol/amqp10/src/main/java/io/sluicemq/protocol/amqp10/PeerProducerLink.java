@@ -12,7 +12,6 @@ import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.apache.qpid.protonj2.types.Symbol;
-import org.apache.qpid.protonj2.types.messaging.Accepted;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
@@ -28,7 +27,6 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
     /** The allowance beyond the message size limit for the forwarding metadata. */
     private static final int METADATA_BYTES = 128 * 1024;
 
-    private final Attach remote;
     private PeerReceiver.Handler handler;
     private String address = "";
     private boolean inDelivery;
@@ -40,19 +38,19 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
     /** @param handler null if the peer initiates the link */
     PeerProducerLink(Amqp10Session session, Attach remote, int handle, PeerReceiver.Handler handler) {
         super(session, remote, handle);
-        this.remote = remote;
+
         this.handler = handler;
     }
 
     @Override
     void open() {
         if (handler == null) {
-            handler = (PeerReceiver.Handler) connection().initiator().accept(this, remote);
-        } else if (remote.getSource() == null) {
+            handler = (PeerReceiver.Handler) connection().initiator().accept(this, remoteAttach());
+        } else if (remoteAttach().getSource() == null) {
             return; // refused; the detach that follows has the reason (§2.6.3)
         }
         if (handler != null) {
-            handler.onAttach(this, remote);
+            handler.onAttach(this, remoteAttach());
         }
     }
 
@@ -222,7 +220,7 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
             if (state == null) {
                 removeUnsettled(received);
             } else {
-                finish(received, state instanceof Accepted ? null : state);
+                finish(received, state);
             }
         };
     }

@@ -24,9 +24,7 @@ import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.connection.ConnectionReport;
 import java.nio.ByteBuffer;
-import java.util.HashSet;
 import java.util.Map;
-import java.util.Set;
 import org.apache.qpid.protonj2.types.Binary;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.UnsignedLong;
@@ -55,7 +53,7 @@ import org.apache.qpid.protonj2.types.transport.Transfer;
  * transfer until settlement, an unsettled delivery is tracked by the session.
  */
 @LoopOwned
-sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
+sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
 
     private static final Symbol DELAYED_DELIVERY = Symbol.valueOf("DELAYED_DELIVERY");
     private static final Symbol DELIVERY_TAG = Symbol.valueOf("delivery-tag");
@@ -63,14 +61,8 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
     /** Credit stops when this many windows of deliveries are unsettled. */
     private static final int MAX_UNSETTLED_WINDOWS = 16;
 
-    private final Attach remoteAttach;
     private final boolean settlesSecond;
     private final ProducerLinkCredit credit;
-    /**
-     * The tags by which a later link can resume unsettled deliveries. §2.6.12 requires all tags to be unique, but
-     * protonj2-client 1.0.0 repeats them, so only inherited tags and those of a link with a claim are checked.
-     */
-    private final Set<ByteBuffer> tags = new HashSet<>();
 
     private final IncomingResumeState resumeState = new IncomingResumeState(this);
     private ResolvedTarget node;
@@ -79,9 +71,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
     private TransferAssembler assembly;
     /** Null unless {@link #assembly} is a large message. */
     private LargeTransferReservation reservation;
-    private boolean resolving;
     private boolean echoDue;
-    private LinkEndCause endCause;
     private long receivedMessages;
     private int unsettledCount;
     /** The tag of the delivery being routed, which has no {@link IncomingDelivery} if it is pre-settled. */
@@ -89,7 +79,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
 
     ProducerLink(Amqp10Session session, Attach attach, int handle) {
         super(session, attach, handle);
-        this.remoteAttach = attach;
+
         this.settlesSecond = attach.getReceiverSettleMode() == ReceiverSettleMode.SECOND;
         this.credit = new ProducerLinkCredit(this, (int) attach.getInitialDeliveryCount());
     }
@@ -147,60 +137,38 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
 
     @Override
     void open() {
-        if (!(remoteAttach.<Terminus>getTarget() instanceof Target requested)) {
+        if (remoteAttach().<Terminus>getTarget() instanceof Target) {
+            super.open();
+        } else {
             refuse(AmqpError.INVALID_FIELD, "sender attach has no target");
-            return;
-        }
-        resolving = true;
-        if (LinkRetention.seconds(requested) != 0) {
-            claim();
-        } else {
-            findTarget(requested);
         }
     }
 
     @Override
-    void onClaimGranted(SuspendedLinkState state) {
+    long retentionSeconds() {
+        return LinkRetention.seconds(remoteAttach().<Terminus>getTarget() instanceof Target target ? target : null);
+    }
+
+    @Override
+    void restore(SuspendedLinkState state) {
         resumeState.restore(state);
-        if (pending()) {
-            findTarget(remoteAttach.<Target>getTarget());
-        } else {
-            resolving = false;
-            releaseTerminus();
-        }
+        continueAttach(this::resolve);
     }
 
     @Override
-    void onClaimFailed() {
-        resolving = false;
-        releaseTerminus();
-    }
-
-    private void findTarget(Target requested) {
-        connection().termini().target(name(), requested, TerminusCallback.of(found -> {
-            resolving = false;
+    void resolve() {
+        connection().termini().target(name(), remoteAttach().getTarget(), TerminusCallback.of(found -> {
             node = found;
-            if (pending()) {
-                attach();
-            } else {
-                releaseTerminus();
-            }
-        }, error -> {
-            resolving = false;
-            if (pending()) {
-                refuse(error.condition(), error.description());
-            } else {
-                releaseTerminus();
-            }
-        }));
+            finishAttach(this::attach);
+        }, this::failAttach));
     }
 
     private Attach attachResponse() {
         return new Attach()
                 .setRole(Role.RECEIVER)
-                .setSenderSettleMode(remoteAttach.getSenderSettleMode())
+                .setSenderSettleMode(remoteAttach().getSenderSettleMode())
                 .setReceiverSettleMode(settlesSecond ? ReceiverSettleMode.SECOND : ReceiverSettleMode.FIRST)
-                .setSource(remoteAttach.getSource());
+                .setSource(remoteAttach().getSource());
     }
 
     @Override
@@ -210,8 +178,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
 
     private void attach() {
         Attach response = attachResponse();
-        tags.addAll(resumeState.addUnsettledMap(response, remoteAttach.getUnsettled(), settlesSecond));
-        unsettledCount = tags.size();
+        unsettledCount = resumeState.addUnsettledMap(response, remoteAttach().getUnsettled(), settlesSecond);
         attach(response
                 .setTarget(node.response())
                 .setMaxMessageSize(UnsignedLong.valueOf(
@@ -232,35 +199,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
 
     @Override
     void onSuspendedOutcome(SuspendedLinkState.Incoming arrived, DeliveryState outcome) {
-        if (isClaimReleased()) {
-            forwardOutcome(arrived, outcome);
-            return;
-        }
-        IncomingDelivery received = resumeState.outcome(arrived, outcome);
-        if (received != null) {
-            finish(received, outcome instanceof Accepted ? null : outcome);
-        }
-    }
-
-    /** Handles a resumed delivery. Unknown deliveries are ignored (§2.7.5, resume). */
-    private void resumed(PartialDelivery resumed) {
-        credit.spend();
-        credit.releaseUnused();
-        IncomingDelivery received = resumeState.resume(resumed.tag);
-        if (received != null) {
-            if (resumed.settled) {
-                tags.remove(resumed.tag);
-                unsettledCount--;
-                received.markSettled();
-            } else {
-                received.resume(this, resumed.id);
-                session().received().add(resumed.id, received);
-                if (received.outcome() != null) {
-                    finish(received, received.outcome() instanceof Accepted ? null : received.outcome());
-                }
-            }
-        }
-        replenishCredit();
+        resumeState.onOutcome(arrived, outcome);
     }
 
     // ---- credit
@@ -318,10 +257,10 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             }
             ByteBuffer tag = PartialDelivery.tag(transfer);
             if (transfer.getResume()) {
-                resume(transfer, tag);
+                partial = resumeState.onFirstTransfer(transfer, tag, settles(transfer));
                 return;
             }
-            if (tags.contains(tag)) {
+            if (resumeState.isTagInUse(tag)) {
                 throw Amqp10Exception.link(AmqpError.NOT_ALLOWED, "delivery-tag is in use by an unsettled delivery");
             }
             if (!transfer.getMore() && !transfer.getAborted()) {
@@ -349,7 +288,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             if (!transfer.getMore()) {
                 PartialDelivery assembled = partial;
                 partial = null;
-                resumed(assembled);
+                resumeState.resume(assembled);
             }
             return;
         }
@@ -394,17 +333,6 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         return partial == null ? null : partial.state;
     }
 
-    private void resume(Transfer transfer, ByteBuffer tag) {
-        PartialDelivery resumes = new PartialDelivery(transfer, tag);
-        resumes.resumes = true;
-        resumes.settled = settles(transfer) || transfer.getAborted();
-        if (transfer.getMore() && !transfer.getAborted()) {
-            partial = resumes;
-        } else {
-            resumed(resumes);
-        }
-    }
-
     /** Starts tracking a delivery; returns null if it is pre-settled. */
     private IncomingDelivery track(Transfer first, ByteBuffer tag) {
         if (settles(first)) {
@@ -412,9 +340,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         }
         IncomingDelivery received = new IncomingDelivery(this, (int) first.getDeliveryId(), tag, settlesSecond(first));
         unsettledCount++;
-        if (hasClaim()) {
-            tags.add(tag);
-        }
+        resumeState.onReceived(tag);
         session().received().add(received.id(), received);
         return received;
     }
@@ -432,7 +358,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
     }
 
     private boolean settles(Transfer transfer) {
-        return transfer.getSettled() || remoteAttach.getSenderSettleMode() == SenderSettleMode.SETTLED;
+        return transfer.getSettled() || remoteAttach().getSenderSettleMode() == SenderSettleMode.SETTLED;
     }
 
     private boolean settlesSecond(Transfer transfer) {
@@ -675,7 +601,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             IncomingDelivery received, ByteBuffer tag, Amqp10TransactionRegistry.Transaction transaction,
             Amqp10Error error) {
         boolean unsettled = received != null && !received.isSettled();
-        if (unsettled && (!attached() || OutcomeNegotiator.supportsRejected(remoteAttach.getSource()))) {
+        if (unsettled && (!attached() || OutcomeNegotiator.supportsRejected(remoteAttach().getSource()))) {
             finish(received, within(transaction, new Rejected().setError(error.toCondition())));
             return;
         }
@@ -715,8 +641,8 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
 
     void onPublishComplete(IncomingDelivery received, BrokerError refusal) {
         if (refusal == null) {
-            finish(received, null);
-        } else if (refusal instanceof BrokerError.Unavailable && endCause != null) {
+            finish(received, Accepted.getInstance());
+        } else if (refusal instanceof BrokerError.Unavailable && endCause() != null) {
             // The message was blocked and then dropped with its connection; a resuming sender may resend it.
             finish(received, Released.getInstance());
         } else {
@@ -724,18 +650,19 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         }
     }
 
-    /** @param state the outcome; null for accepted */
+    /** Sends or retains the outcome of a delivery. */
     final void finish(IncomingDelivery received, DeliveryState state) {
         if (received.isSettled()) {
             return;
         }
+        LinkEndCause endCause = endCause();
         if (endCause != null && endCause != LinkEndCause.CLOSED && received.suspended() != null) {
-            onSuspendedOutcome(received.suspended(), state == null ? Accepted.getInstance() : state);
+            onSuspendedOutcome(received.suspended(), state);
             return;
         }
         if (endCause == LinkEndCause.DETACHED || endCause == LinkEndCause.SESSION_ENDED) {
             // The peer learns the outcome when it resumes the link.
-            received.outcome(state == null ? Accepted.getInstance() : state);
+            received.outcome(state);
             return;
         }
         boolean settles = !received.settlesSecond();
@@ -743,13 +670,18 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
             removeUnsettled(received);
         } else {
             received.markOutcomeSent();
-            received.outcome(state == null ? Accepted.getInstance() : state);
+            received.outcome(state);
         }
-        if (state == null) {
+        if (state instanceof Accepted) {
             session().dispositions().acceptIncoming(received.id(), settles);
         } else {
             session().dispositions().disposeIncoming(received.id(), settles, state);
         }
+    }
+
+    /** Forgets an inherited delivery that the peer has settled without giving it an ID in this session. */
+    void onInheritedSettled() {
+        unsettledCount--;
     }
 
     void removeUnsettled(IncomingDelivery received) {
@@ -757,7 +689,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         unsettledCount -= received.isSettled() ? 0 : 1;
         received.markSettled();
         session().received().remove(received.id());
-        tags.remove(received.tag());
+        resumeState.onSettled(received.tag());
         if (tooMany) {
             replenishCredit();
         }
@@ -766,8 +698,7 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
     // ---- shutdown
 
     @Override
-    void release(LinkEndCause end, boolean orderly) {
-        endCause = end;
+    void onEnded(LinkEndCause end, boolean orderly) {
         if (partial != null && !isEndedByPeer(end)) {
             connection().transactions().onTransferLost(
                     partial.state, LinkError.DETACH_FORCED, "link ended before the message was fully received");
@@ -781,12 +712,8 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
                 }
             });
         }
-        resumeState.end(end,
-                LinkRetention.seconds(remoteAttach.<Terminus>getTarget() instanceof Target target ? target : null));
+        resumeState.end(end);
         credit.close();
-        if (!resolving) {
-            releaseTerminus();
-        }
     }
 
     /** A peer that ends the link itself knows that its last delivery is incomplete. */
@@ -798,20 +725,14 @@ sealed class ProducerLink extends Amqp10Link permits PeerProducerLink {
         };
     }
 
-    private void releaseTerminus() {
+    @Override
+    void cleanUp() {
         releaseClaim(resumeState.suspendedState());
         if (node == null) {
             onReleased();
-            return;
+        } else {
+            endTerminus(node.endsWithSession(), node.response().getExpiryPolicy(),
+                    (cause, done) -> connection().termini().onLinkEnded(node, cause, done));
         }
-        if (endCause == LinkEndCause.DETACHED && node.endsWithSession()) {
-            connection().detachedTermini().add(
-                    this, node.response().getExpiryPolicy(), (cause, done) -> end(node, cause, done));
-        }
-        end(node, endCause, this::onReleased);
-    }
-
-    private void end(ResolvedTarget ended, LinkEndCause cause, Runnable done) {
-        connection().termini().onLinkEnded(ended, cause, cleanupCallback(done));
     }
 }

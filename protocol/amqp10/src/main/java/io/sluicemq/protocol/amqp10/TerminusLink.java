@@ -1,0 +1,197 @@
+package io.sluicemq.protocol.amqp10;
+
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.amqp10.terminus.LinkRetention;
+import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
+import java.util.function.BiConsumer;
+import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
+import org.apache.qpid.protonj2.types.transport.Attach;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
+
+/**
+ * The attach and cleanup steps of a link whose terminus is a destination in the broker. The link first claims its name
+ * if the terminus outlives the connection (part 2, §2.6.1), and then resolves the terminus.
+ *
+ * <p>Invariant: {@link #cleanUp} runs once, when the link has ended and no attach step is in flight.
+ */
+@LoopOwned
+abstract sealed class TerminusLink extends Amqp10Link permits ProducerLink, ConsumerLink {
+
+    private final Attach remoteAttach;
+    /** The broker-wide claim on the link name; null if the terminus does not outlive the connection. */
+    private LinkNameClaim claim;
+    private boolean claimGranted;
+    private boolean claimReleased;
+    private boolean resolving;
+    private LinkEndCause endCause;
+
+    TerminusLink(Amqp10Session session, Attach attach, int handle) {
+        super(session, attach, handle);
+        this.remoteAttach = attach;
+    }
+
+    final Attach remoteAttach() {
+        return remoteAttach;
+    }
+
+    /** Returns null until the link has ended. */
+    final LinkEndCause endCause() {
+        return endCause;
+    }
+
+    final void setEndCause(LinkEndCause cause) {
+        endCause = cause;
+    }
+
+    /** Returns the {@link LinkRetention} of the requested terminus. */
+    abstract long retentionSeconds();
+
+    /** Takes over the state of the previous link, which may be null, and calls {@link #continueAttach}. */
+    abstract void restore(SuspendedLinkState state);
+
+    /** Resolves the terminus. Must eventually call {@link #finishAttach} or {@link #failAttach}. */
+    abstract void resolve();
+
+    /** Releases the claim and the terminus, and then calls {@link #onReleased}. */
+    abstract void cleanUp();
+
+    // ---- attach
+
+    @Override
+    void open() {
+        resolving = true;
+        if (retentionSeconds() == 0) {
+            resolve();
+            return;
+        }
+        claim = new LinkNameClaim(
+                connection().key(this), connection().loop(), connection().user().usage().suspendedLinks(),
+                new ClaimListener());
+        connection().links().claim(connection().loop(), claim);
+    }
+
+    /** Runs the next attach step, unless the link has ended during the previous one. */
+    final void continueAttach(Runnable step) {
+        if (pending()) {
+            step.run();
+        } else {
+            abandonAttach();
+        }
+    }
+
+    /** Like {@link #continueAttach}, for the step that answers the peer. */
+    final void finishAttach(Runnable respond) {
+        resolving = false;
+        continueAttach(respond);
+    }
+
+    final void failAttach(Amqp10Error error) {
+        finishAttach(() -> refuse(error.condition(), error.description()));
+    }
+
+    private void abandonAttach() {
+        resolving = false;
+        cleanUp();
+    }
+
+    // ---- broker-wide name claim
+
+    final boolean hasClaim() {
+        return claim != null;
+    }
+
+    /** If true, the suspended state now belongs to another event loop. */
+    final boolean isClaimReleased() {
+        return claimReleased;
+    }
+
+    /** Frees the name and passes on the suspended state, if any. The link must have no requests in flight. */
+    final void releaseClaim(SuspendedLinkState state) {
+        if (claimGranted) {
+            claimGranted = false;
+            claimReleased = true;
+            connection().links().release(connection().loop(), claim, state);
+        }
+    }
+
+    /** Forwards a late outcome to the current owner of the suspended state. */
+    final void forwardOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
+        connection().links().outcome(connection().loop(), claim.key(), delivery, outcome);
+    }
+
+    /** Forwards a consumer timeout to the current owner of the suspended state. */
+    final void forwardAckTimeout(String reason) {
+        connection().links().ackTimeout(connection().loop(), claim.key(), reason);
+    }
+
+    /** Called when a delivery sent by a previous link exceeds the consumer timeout. */
+    void onSuspendedAckTimeout(String reason) {
+        throw new IllegalStateException("this link type has no suspended outgoing deliveries");
+    }
+
+    /** Called when a delivery received by the previous link reaches an outcome. */
+    void onSuspendedOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
+        throw new IllegalStateException("this link type has no suspended incoming deliveries");
+    }
+
+    private final class ClaimListener implements LinkNameClaim.Listener {
+        @Override
+        public void onGranted(SuspendedLinkState state) {
+            claimGranted = true;
+            restore(state);
+        }
+
+        @Override
+        public void onAckTimeout(String reason) {
+            onSuspendedAckTimeout(reason);
+        }
+
+        @Override
+        public void onStolen(boolean granted) {
+            stolen();
+            if (!granted) {
+                abandonAttach();
+            }
+        }
+
+        @Override
+        public void onOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
+            onSuspendedOutcome(delivery, outcome);
+        }
+    }
+
+    // ---- cleanup
+
+    /** Stops the link's traffic. Called as soon as it ends, even if an attach step is in flight. */
+    abstract void onEnded(LinkEndCause cause, boolean orderly);
+
+    @Override
+    void release(LinkEndCause cause, boolean orderly) {
+        endCause = cause;
+        onEnded(cause, orderly);
+        if (!resolving) {
+            cleanUp();
+        }
+    }
+
+    /**
+     * Deletes what expires with the link, and then calls {@link #onReleased}.
+     *
+     * @param endsWithSession whether {@code expire} must run again when the session of a detached link ends
+     */
+    final void endTerminus(
+            boolean endsWithSession, TerminusExpiryPolicy expiry,
+            BiConsumer<LinkEndCause, TerminusCallback<Void>> expire) {
+        DetachedTermini.EndAction action =
+                (cause, done) -> expire.accept(cause, TerminusCallback.of(_ -> done.run(), error -> {
+                    onCleanupFailed(error);
+                    done.run();
+                }));
+        if (endCause == LinkEndCause.DETACHED && endsWithSession) {
+            connection().detachedTermini().add(this, expiry, action);
+        }
+        action.end(endCause, this::onReleased);
+    }
+}
