@@ -183,7 +183,7 @@ final class Amqp10Connection extends ProtocolConnection {
                 throw Amqp10Exception.connection(ConnectionError.FRAMING_ERROR,
                         "unexpected frame type " + type + " during SASL");
             }
-            handshake.sasl(performatives.readSasl(body));
+            handshake.sasl(performatives.readSasl(body, frames.bodyBytes()));
             // After the SASL outcome, the stream restarts with a protocol header.
             return canRead() && !handshake.awaitsHeader();
         }
@@ -192,7 +192,7 @@ final class Amqp10Connection extends ProtocolConnection {
         }
         if (body.isReadable()) {
             commands++;
-            performative(channel, performatives.read(body), body);
+            performative(channel, performatives.read(body, frames.bodyBytes()), body);
         }
         return canRead();
     }

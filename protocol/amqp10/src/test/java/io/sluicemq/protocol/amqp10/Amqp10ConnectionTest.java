@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -207,6 +208,21 @@ class Amqp10ConnectionTest {
             peer.send(Amqp10TestFrames.raw(0, 0, body));
             peer.expectClose(AmqpError.DECODE_ERROR);
             assertThat(peer.wire.closed).isTrue();
+        }
+    }
+
+    /** The decoder follows a list's count, so a size that is too small must not hide the nesting. */
+    @Test
+    void shouldCloseForDeeplyNestedValues() {
+        int depth = 6_000;
+        for (boolean trueSizes : new boolean[] {true, false}) {
+            ByteBuffer body = ByteBuffer.allocate(3 + 9 * depth + 1).put(new byte[] {0, 0x53, 0x11});
+            for (int inner = depth - 1; inner >= 0; inner--) {
+                body.put((byte) 0xD0).putInt(5 + (trueSizes ? 9 * inner : 0)).putInt(1);
+            }
+            Amqp10TestPeer peer = opened(Amqp10TestPeer.open());
+            peer.send(Amqp10TestFrames.raw(0, 0, body.put((byte) 0x40).array()));
+            peer.expectClose(AmqpError.DECODE_ERROR);
         }
     }
 

@@ -1,6 +1,8 @@
 package io.sluicemq.protocol.amqp10.codec;
 
 import io.netty.buffer.ByteBuf;
+import io.sluicemq.protocol.amqp10.message.EncodedValueValidator;
+import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
 import org.apache.qpid.protonj2.buffer.ProtonBuffer;
 import org.apache.qpid.protonj2.buffer.ProtonBufferAllocator;
 import org.apache.qpid.protonj2.buffer.impl.ProtonByteArrayBufferAllocator;
@@ -27,7 +29,7 @@ public final class PerformativeCodec {
     private static final int ELEMENT_BYTES = 100;
     private static final int MAX_RETAINED_SCRATCH_BYTES = 1024;
 
-    private final NestingDepthValidator validator = new NestingDepthValidator();
+    private final EncodedValueValidator validator = new EncodedValueValidator();
     private final DecoderState decoderState = DECODER.newDecoderState();
     private final DecoderState saslDecoderState = SASL_DECODER.newDecoderState();
     private final Encoder encoder = CodecFactory.getDefaultEncoder();
@@ -35,38 +37,40 @@ public final class PerformativeCodec {
     private final Encoder saslEncoder = CodecFactory.getDefaultSaslEncoder();
     private final EncoderState saslEncoderState = saslEncoder.newEncoderState();
     private ProtonBuffer scratch = ProtonBufferAllocator.defaultAllocator().allocate(256);
+    /** The number of elements in the value that was read last. */
+    private int elements;
 
-    /** Reads a performative and leaves the buffer at the start of the payload. */
-    public Performative read(ProtonBuffer body) throws Amqp10Exception {
-        return read(body, DECODER, decoderState, Performative.class);
+    /** Reads a performative and leaves the buffer at the start of the payload. {@code body} wraps {@code bytes}. */
+    public Performative read(ProtonBuffer body, byte[] bytes) throws Amqp10Exception {
+        return read(body, bytes, DECODER, decoderState, Performative.class);
     }
 
     /** Estimates the heap used by the performative that was just read from {@code body}. */
     public int retainedBytes(ProtonBuffer body) {
-        return body.getReadOffset() + ELEMENT_BYTES * Math.max(0, validator.elements() - ORDINARY_ELEMENTS);
+        return body.getReadOffset() + ELEMENT_BYTES * Math.max(0, elements - ORDINARY_ELEMENTS);
     }
 
-    public SaslPerformative readSasl(ProtonBuffer body) throws Amqp10Exception {
-        return read(body, SASL_DECODER, saslDecoderState, SaslPerformative.class);
+    public SaslPerformative readSasl(ProtonBuffer body, byte[] bytes) throws Amqp10Exception {
+        return read(body, bytes, SASL_DECODER, saslDecoderState, SaslPerformative.class);
     }
 
     /** Returns the last section of a transaction control message, which is its body. */
     public Section<?> readBody(byte[] bytes, int length) throws Amqp10Exception {
         ProtonBuffer buffer = ProtonByteArrayBufferAllocator.wrapped(bytes, 0, length);
-        Section<?> last = read(buffer, DECODER, decoderState, Section.class);
+        Section<?> last = read(buffer, bytes, DECODER, decoderState, Section.class);
         while (buffer.isReadable()) {
-            last = read(buffer, DECODER, decoderState, Section.class);
+            last = read(buffer, bytes, DECODER, decoderState, Section.class);
         }
         return last;
     }
 
-    private <T> T read(ProtonBuffer body, Decoder from, DecoderState state, Class<T> expected)
+    private <T> T read(ProtonBuffer body, byte[] bytes, Decoder from, DecoderState state, Class<T> expected)
             throws Amqp10Exception {
-        validator.check(body);
         Object value;
         try {
+            elements = validator.checkPerformative(bytes, body.getReadOffset(), body.getWriteOffset());
             value = from.readObject(body, state);
-        } catch (RuntimeException e) {
+        } catch (MalformedMessageException | RuntimeException e) {
             // The codec casts fields without checking types, so malformed input can cause any runtime exception.
             throw Amqp10Exception.connection(AmqpError.DECODE_ERROR, "cannot decode frame body: " + e.getMessage());
         } finally {

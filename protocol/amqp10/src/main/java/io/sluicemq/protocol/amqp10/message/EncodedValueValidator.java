@@ -4,10 +4,12 @@ package io.sluicemq.protocol.amqp10.message;
  * Validates untrusted AMQP values (part 1): sizes, counts, format codes and nesting depth. Reads each byte at most once
  * and allocates only on failure. Strings are not checked for valid UTF-8. Not thread-safe.
  */
-final class EncodedValueValidator {
+public final class EncodedValueValidator {
 
     /** The maximum nesting depth of lists, maps, arrays and described values. */
-    static final int MAX_DEPTH = 64;
+    private static final int MAX_DEPTH = 64;
+
+    private static final int MAX_PERFORMATIVE_DEPTH = 32;
 
     /** Limits zero-width array elements per message: they cost nothing to send but take memory to decode. */
     static final int MAX_EMPTY_ELEMENTS = 4096;
@@ -15,10 +17,13 @@ final class EncodedValueValidator {
     /** Limits the elements before the body, which routing and conversion decode to many times their size. */
     private static final int MAX_HEADER_ELEMENTS = 65_536;
 
+    private static final byte[] NO_BYTES = {};
+
     private long totalElements;
     private byte[] bytes;
     private int limit;
     private int emptyElements;
+    private boolean performative;
 
     /** Starts validating a message that ends at offset {@code end}. */
     void begin(byte[] message, int end) {
@@ -26,6 +31,24 @@ final class EncodedValueValidator {
         limit = end;
         emptyElements = 0;
         totalElements = 0;
+        performative = false;
+    }
+
+    /**
+     * Validates a performative or a transaction control section before protonj2 decodes it recursively. The limits are
+     * lower than for a message, because the broker retains some of the decoded values and encodes them again.
+     *
+     * @return the number of list, map and array elements in the value
+     */
+    public int checkPerformative(byte[] frame, int from, int to) throws MalformedMessageException {
+        begin(frame, to);
+        performative = true;
+        try {
+            end(from);
+            return (int) totalElements;
+        } finally {
+            bytes = NO_BYTES; // an idle connection must not retain the frame buffer
+        }
     }
 
     /** Validates a value recursively and returns the offset after it. */
@@ -108,6 +131,9 @@ final class EncodedValueValidator {
         int count = count(at, width, end);
         int constructor = at + width;
         require(constructor, 1, end);
+        if (performative && (isCompound(bytes[constructor] & 0xFF) || count > end - constructor)) {
+            throw new MalformedMessageException("an array has compound elements, or more elements than bytes");
+        }
         int nesting = depth;
         while (bytes[constructor] == Amqp10TypeCode.DESCRIBED) {
             checkDepth(++nesting);
@@ -147,15 +173,20 @@ final class EncodedValueValidator {
         }
     }
 
-    private static void checkDepth(int depth) throws MalformedMessageException {
-        if (depth > MAX_DEPTH) {
-            throw new MalformedMessageException("message values are nested deeper than " + MAX_DEPTH);
+    private static boolean isCompound(int code) {
+        return code == Amqp10TypeCode.DESCRIBED || code >= Amqp10TypeCode.LIST_8;
+    }
+
+    private void checkDepth(int depth) throws MalformedMessageException {
+        int max = performative ? MAX_PERFORMATIVE_DEPTH : MAX_DEPTH;
+        if (depth > max) {
+            throw new MalformedMessageException("values are nested deeper than " + max);
         }
     }
 
     private static void require(int at, int length, int end) throws MalformedMessageException {
         if (end - at < length) {
-            throw new MalformedMessageException("the message ends in the middle of a value");
+            throw new MalformedMessageException("the input ends in the middle of a value");
         }
     }
 
