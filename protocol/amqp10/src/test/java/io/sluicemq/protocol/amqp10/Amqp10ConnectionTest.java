@@ -211,7 +211,7 @@ class Amqp10ConnectionTest {
         }
     }
 
-    /** The decoder follows a list's count, so a size that is too small must not hide the nesting. */
+    /** The decoder is recursive. A list size that is too small must not hide the nesting. */
     @Test
     void shouldCloseForDeeplyNestedValues() {
         int depth = 6_000;

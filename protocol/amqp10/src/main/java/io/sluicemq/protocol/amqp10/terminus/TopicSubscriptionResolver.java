@@ -16,7 +16,6 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.UnknownDescribedType;
 import org.apache.qpid.protonj2.types.UnsignedInteger;
@@ -47,7 +46,7 @@ final class TopicSubscriptionResolver {
     private final Map<String, PrivateSubscription> privateByLink = new HashMap<>();
 
     /** @param holder the owning link's attach response, whose identity distinguishes it from earlier links */
-    private record PrivateSubscription(QueueSpec queue, SubscriptionInfo info, Source holder) {}
+    private record PrivateSubscription(String queue, SubscriptionInfo info, Source holder) {}
 
     private record Binding(String exchange, String key) {}
 
@@ -114,31 +113,29 @@ final class TopicSubscriptionResolver {
     }
 
     private void open(Request request, TerminusCallback<ResolvedSource> callback) {
-        boolean durable = request.requested.getDurable() != null
-                && request.requested.getDurable() != TerminusDurability.NONE
-                && request.requested.getExpiryPolicy() == TerminusExpiryPolicy.NEVER;
-        String scope = request.global ? null : container;
+        Source requested = request.requested;
+        boolean neverExpires = requested.getExpiryPolicy() == TerminusExpiryPolicy.NEVER;
+        boolean durable =
+                neverExpires && requested.getDurable() != null && requested.getDurable() != TerminusDurability.NONE;
+        long timeoutSeconds = LinkRetention.seconds(requested.getTimeout());
         if (request.info.shared()) {
             String name = SubscriptionName.ofShared(request.linkName);
-            QueueSpec queue = new SubscriptionIdentity(scope, name, durable).queue(request.info);
+            QueueSpec queue =
+                    new SubscriptionIdentity(request.global ? null : container, name, durable).queue(request.info);
             openNamed(request, queue, durable ? QueueLifetime.SHARED : QueueLifetime.SHARED_VOLATILE, callback);
         } else if (durable) {
-            openNamed(request, new SubscriptionIdentity(container, request.linkName, true).queue(request.info),
-                    QueueLifetime.DURABLE,
-                    callback);
-        } else
-            if (request.requested.getExpiryPolicy() == TerminusExpiryPolicy.NEVER
-                    || LinkRetention.seconds(request.requested.getTimeout()) > 0) {
-                        Map<String, Object> arguments = request.info.arguments();
-                        if (request.requested.getExpiryPolicy() != TerminusExpiryPolicy.NEVER) {
-                            arguments.put(EXPIRES, LinkRetention.seconds(request.requested.getTimeout()) * 1_000);
-                        }
-                        String name = SubscriptionQueueName.resumable(container, request.linkName);
-                        openNamed(request, new QueueSpec(name, false, false, false, arguments), QueueLifetime.NAMED,
-                                callback);
-                    } else {
-                        openPrivate(request, callback);
-                    }
+            QueueSpec queue = new SubscriptionIdentity(container, request.linkName, true).queue(request.info);
+            openNamed(request, queue, QueueLifetime.DURABLE, callback);
+        } else if (neverExpires || timeoutSeconds > 0) {
+            Map<String, Object> arguments = request.info.arguments();
+            if (!neverExpires) {
+                arguments.put(EXPIRES, timeoutSeconds * 1_000);
+            }
+            String name = SubscriptionQueueName.resumable(container, request.linkName);
+            openNamed(request, new QueueSpec(name, false, false, false, arguments), QueueLifetime.NAMED, callback);
+        } else {
+            openPrivate(request, callback);
+        }
     }
 
     // ---- private subscriptions
@@ -148,22 +145,17 @@ final class TopicSubscriptionResolver {
         boolean resumed = existing != null && existing.info.equals(request.info);
         if (existing != null && !resumed) {
             privateByLink.remove(request.linkName);
-            client.topology().deleteQueue(existing.queue.name(), false, false, Callback.of(count -> {}, error -> {}));
+            client.topology().deleteQueue(existing.queue, false, false, Callback.of(count -> {}, error -> {}));
         }
-        if (resumed) {
-            declarePrivate(request, existing.queue, callback);
-        } else {
-            declarePrivate(request, new QueueSpec("", false, true, false, request.info.arguments()), callback);
-        }
-    }
-
-    private void declarePrivate(Request request, QueueSpec queue, TerminusCallback<ResolvedSource> callback) {
-        declare(request, queue, callback, name -> {
-            ResolvedSource node = node(request, name, QueueLifetime.PRIVATE, 0);
-            QueueSpec declared = new QueueSpec(name, false, true, false, queue.arguments());
-            privateByLink.put(request.linkName, new PrivateSubscription(declared, request.info, node.response()));
+        // A resumed queue is redeclared because it may be about to be deleted, and rebound because the topic may now
+        // map to a different exchange.
+        QueueSpec queue = SubscriptionIdentity.privateQueue(resumed ? existing.queue : "", request.info);
+        Binding binding = request.binding;
+        client.topology().declareBoundQueue(queue, binding.exchange, binding.key, callback.after(status -> {
+            ResolvedSource node = node(request, status.name(), QueueLifetime.PRIVATE, 0);
+            privateByLink.put(request.linkName, new PrivateSubscription(status.name(), request.info, node.response()));
             callback.onSuccess(node);
-        });
+        }));
     }
 
     // ---- named subscriptions
@@ -178,16 +170,6 @@ final class TopicSubscriptionResolver {
                         ? new Amqp10Error(AmqpError.RESOURCE_LOCKED,
                                 "the subscription is in use with another topic, selector or no-local")
                         : Amqp10Error.of(error))));
-    }
-
-    /**
-     * Declares and binds the queue. An existing queue is redeclared because it may be about to be deleted, and rebound
-     * because the topic may now map to a different exchange.
-     */
-    private void declare(Request request, QueueSpec queue, TerminusCallback<?> callback, Consumer<String> then) {
-        client.topology().declareBoundQueue(
-                queue, request.binding.exchange, request.binding.key,
-                callback.after(status -> then.accept(status.name())));
     }
 
     private static long expirySeconds(QueueSpec queue) {
@@ -211,21 +193,21 @@ final class TopicSubscriptionResolver {
             case PRIVATE, INDEPENDENT -> TerminusResolver.expiry(requested);
         });
         response.setTimeout(UnsignedInteger.valueOf(timeoutSeconds));
-        response.setCapabilities(capabilities(request));
+        response.setCapabilities(capabilities(request.kind, request.info.shared(), request.global));
         OutcomeNegotiator.negotiate(requested, response);
         boolean exclusive = lifetime == QueueLifetime.DURABLE || lifetime == QueueLifetime.NAMED;
         return new ResolvedSource(request.linkName, queue, response, false, false, exclusive, null, lifetime, null);
     }
 
-    private static Symbol[] capabilities(Request request) {
+    private static Symbol[] capabilities(DestinationKind kind, boolean shared, boolean global) {
         List<Symbol> capabilities = new ArrayList<>();
-        if (request.kind.isTopic()) {
-            capabilities.add(request.kind.capability());
+        if (kind.isTopic()) {
+            capabilities.add(kind.capability());
         }
-        if (request.info.shared()) {
+        if (shared) {
             capabilities.add(SHARED);
         }
-        if (request.global) {
+        if (global) {
             capabilities.add(GLOBAL);
         }
         return capabilities.isEmpty() ? null : capabilities.toArray(Symbol[]::new);
@@ -271,14 +253,7 @@ final class TopicSubscriptionResolver {
             filter.put(NO_LOCAL_KEY, new UnknownDescribedType(SourceFilterSet.Kind.NO_LOCAL.code(), List.of()));
         }
         response.setFilter(filter.isEmpty() ? null : filter);
-        List<Symbol> capabilities = new ArrayList<>(List.of(DestinationKind.TOPIC.capability()));
-        if (info.shared()) {
-            capabilities.add(SHARED);
-        }
-        if (global) {
-            capabilities.add(GLOBAL);
-        }
-        response.setCapabilities(capabilities.toArray(Symbol[]::new));
+        response.setCapabilities(capabilities(DestinationKind.TOPIC, info.shared(), global));
         return new ResolvedSource(
                 linkName, queue.name(), response, false, false, !info.shared(), null, QueueLifetime.LOOKED_UP, null);
     }

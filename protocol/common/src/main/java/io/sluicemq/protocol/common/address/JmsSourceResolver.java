@@ -8,9 +8,7 @@ import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.QualifiedQueueName;
 import io.sluicemq.api.topology.SubscriptionInfo;
-import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
-import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -95,7 +93,7 @@ public final class JmsSourceResolver {
         SubscriptionIdentity identity = request.subscription();
         if (identity == null) {
             session.topology().declareBoundQueue(
-                    new QueueSpec("", false, true, false, new HashMap<>(info.arguments())),
+                    SubscriptionIdentity.privateQueue("", info),
                     route.exchange(),
                     route.bindingKey(),
                     Callback.of(

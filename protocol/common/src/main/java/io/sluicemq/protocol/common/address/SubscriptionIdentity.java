@@ -24,4 +24,13 @@ public record SubscriptionIdentity(@Nullable String clientId, String name, boole
     public QueueSpec queue(SubscriptionInfo info) {
         return new QueueSpec(queueName(), durable, false, !durable, new HashMap<>(info.arguments()));
     }
+
+    /**
+     * Returns the declaration of an unnamed subscription, which is exclusive to its connection.
+     *
+     * @param queueName empty for a new subscription
+     */
+    public static QueueSpec privateQueue(String queueName, SubscriptionInfo info) {
+        return new QueueSpec(queueName, false, true, false, new HashMap<>(info.arguments()));
+    }
 }
