@@ -1,8 +1,11 @@
 package io.sluicemq.interop.openwire;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
@@ -90,6 +93,27 @@ class OpenWireCodecTest {
         for (String name : VALUES.keySet()) {
             assertThat(copy.getProperty(name)).isEqualTo(reference.getProperty(name));
         }
+    }
+
+    @Test
+    void shouldRemoveAnotherUserFromTheFieldAndTheProperty() throws Exception {
+        ActiveMQMessage message = addressed(new ActiveMQMessage());
+        message.setUserID("ann");
+        message.setProperty("##MSXUserID", "ann");
+        message.setProperty("kept", 1);
+        // The client decodes this overlong sequence as "J".
+        byte[] frame = new String(marshal(message), ISO_8859_1).replace("##", "\u00C1\u008A").getBytes(ISO_8859_1);
+        OpenWireHeader header = new OpenWireHeader(frame);
+        header.validate();
+
+        OpenWireHeader own = header.withoutOtherUsers(UserPrincipal.named("ann", UserAccess.ALL));
+        OpenWireHeader forged = header.withoutOtherUsers(UserPrincipal.named("bob", UserAccess.ALL));
+
+        assertThat(own.userId()).isEqualTo("ann");
+        assertThat(own.properties()).isEqualTo(Map.of("JMSXUserID", "ann", "kept", 1));
+        var received = (ActiveMQMessage) unmarshal(out -> out.raw(forged.bytes()));
+        assertThat(received.getStringProperty("JMSXUserID")).isNull();
+        assertThat(received.getProperties()).isEqualTo(Map.of("kept", 1));
     }
 
     @Test
