@@ -84,7 +84,7 @@ class ArchitectureTest {
         assertThat(methodsOf(request)).contains("onAdmitted");
         ArchitectureRules.onlyFrom(queue, "enqueue", proxy).check(ProductionCode.CLASSES);
         // The proxy uses it for a linked broker's messages, which arrive through its enqueue method.
-        ArchitectureRules.onlyFrom(queue, "enqueuePromised", broker + "transaction.LocalTransaction", proxy)
+        ArchitectureRules.onlyFrom(queue, "enqueuePromised", broker + "transaction.CommitTask", proxy)
                 .check(ProductionCode.CLASSES);
         ArchitectureRules.onlyFrom(proxy, "enqueue",
                 broker + "session.PublishHandler", broker + "deadletter.DeadLetterPublisher")
