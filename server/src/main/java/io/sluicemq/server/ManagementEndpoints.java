@@ -108,7 +108,7 @@ final class ManagementEndpoints {
             return;
         }
         if (forwarder != null) {
-            forwarder.start(() -> api(operations, server));
+            forwarder.start(() -> api(operations, server)::respondLocally);
         }
         try {
             admin = AdminSocket.open(data, () -> api(operations, server)::respond);

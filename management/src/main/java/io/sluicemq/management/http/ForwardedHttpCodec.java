@@ -3,7 +3,6 @@ package io.sluicemq.management.http;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.management.http.route.ApiResponse;
 import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -13,9 +12,6 @@ import java.util.Objects;
 
 /** Encodes the HTTP requests and responses that a {@link LeaderForwarder} exchanges with another node. */
 final class ForwardedHttpCodec {
-
-    /** Both nodes hold a forwarded response in memory, whereas the leader streams a direct one. */
-    static final int MAX_RESPONSE_BYTES = 15 << 20;
 
     private ForwardedHttpCodec() {}
 
@@ -35,9 +31,7 @@ final class ForwardedHttpCodec {
         return new HttpApi.Request(in.readUTF(), in.readUTF(), readMap(in), readMap(in), bytes::readAllBytes, peer);
     }
 
-    static byte[] encode(ApiResponse response) throws IOException {
-        BoundedBuffer bytes = new BoundedBuffer();
-        DataOutputStream out = new DataOutputStream(bytes);
+    static void writeResponse(DataOutputStream out, ApiResponse response) throws IOException {
         out.writeShort(response.status());
         out.writeUTF(Objects.requireNonNullElse(response.contentType(), ""));
         writeMap(out, response.headers());
@@ -46,14 +40,10 @@ final class ForwardedHttpCodec {
         } else {
             response.stream().writeTo(out);
         }
-        return bytes.overflowed
-                ? encode(ApiResponse.error(502, "too_large", "the response is too large to forward;"
-                        + " use page and page_size, or send the request to the leader"))
-                : bytes.toByteArray();
     }
 
-    static ApiResponse decode(byte[] response) throws IOException {
-        DataInputStream in = new DataInputStream(new ByteArrayInputStream(response));
+    static ApiResponse readResponse(ByteArrayInputStream bytes) throws IOException {
+        DataInputStream in = new DataInputStream(bytes);
         int status = in.readShort();
         String contentType = in.readUTF();
         Map<String, String> headers = readMap(in);
@@ -74,18 +64,5 @@ final class ForwardedHttpCodec {
             map.put(in.readUTF(), in.readUTF());
         }
         return map;
-    }
-
-    private static final class BoundedBuffer extends ByteArrayOutputStream {
-
-        private boolean overflowed;
-
-        @Override
-        public synchronized void write(byte[] bytes, int offset, int length) {
-            overflowed |= length > MAX_RESPONSE_BYTES - count;
-            if (!overflowed) {
-                super.write(bytes, offset, length);
-            }
-        }
     }
 }

@@ -170,7 +170,8 @@ public final class HttpApi {
         return handle(request, forwarder != null && forwarder.forwards(request.rawPath()));
     }
 
-    ApiResponse respondLocally(Request request) {
+    /** Like {@link #respond(Request)}, but never forwards the request. */
+    public ApiResponse respondLocally(Request request) {
         return handle(request, false);
     }
 

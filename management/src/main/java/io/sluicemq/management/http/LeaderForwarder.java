@@ -6,10 +6,14 @@ import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.time.Duration;
 import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -20,6 +24,12 @@ import tools.jackson.databind.node.ObjectNode;
  * itself, and all requests while no leader is known, are handled locally. Thread-safe.
  */
 public final class LeaderForwarder {
+
+    /** The first byte of a call, which the ID of the request follows. */
+    private static final int REQUEST = 1;
+
+    private static final int NEXT_PART = 2;
+    private static final int CANCEL = 3;
 
     /** Longer than the leader's own timeout, whose error is more specific. */
     private static final Duration TIMEOUT = Duration.ofSeconds(35);
@@ -34,7 +44,8 @@ public final class LeaderForwarder {
 
     private final BooleanSupplier follower;
     private final LeaderCall leader;
-    private volatile Supplier<HttpApi> local;
+    private final Map<String, ForwardedResponse> responses = new ConcurrentHashMap<>();
+    private volatile Supplier<HttpApi.Responder> local;
 
     /** @param follower whether another node is known to lead */
     public LeaderForwarder(BooleanSupplier follower, LeaderCall leader) {
@@ -42,8 +53,8 @@ public final class LeaderForwarder {
         this.leader = leader;
     }
 
-    /** Sets the API that serves the requests of other nodes. */
-    public void start(Supplier<HttpApi> api) {
+    /** Sets the API that serves the requests of other nodes; it must not forward them again. */
+    public void start(Supplier<HttpApi.Responder> api) {
         local = api;
     }
 
@@ -65,23 +76,74 @@ public final class LeaderForwarder {
         return json;
     }
 
+    /** The body of a large response arrives from the leader as the client reads it. */
     ApiResponse forward(HttpApi.Request request) {
+        String id = UUID.randomUUID().toString();
         try {
-            ByteArrayOutputStream out = new ByteArrayOutputStream();
-            ForwardedHttpCodec.writeRequest(new DataOutputStream(out), request);
-            return ForwardedHttpCodec.decode(leader.call(out.toByteArray(), TIMEOUT));
+            byte[] part = call(REQUEST, id, out -> ForwardedHttpCodec.writeRequest(new DataOutputStream(out), request));
+            ApiResponse first = ForwardedHttpCodec.readResponse(new ByteArrayInputStream(part, 0, part.length - 1));
+            return ForwardedResponse.isLast(part)
+                    ? first
+                    : new ApiResponse(first.status(), first.contentType(), new byte[0], first.headers(),
+                            out -> copyParts(id, first.bytes(), out));
         } catch (IOException e) {
             throw new ClusterUnavailableException(
                     "no response from the leader (" + e.getMessage() + "); the outcome of the operation is unknown", e);
         }
     }
 
-    /** Serves another node's request, and never forwards it again. Blocks. */
-    public byte[] serve(byte[] request) throws IOException {
-        if (local == null) {
-            return ForwardedHttpCodec.encode(ApiResponse.error(503, "unavailable", "the leader is starting"));
+    private void copyParts(String id, byte[] first, OutputStream out) throws IOException {
+        try {
+            out.write(first);
+            byte[] part;
+            do {
+                part = call(NEXT_PART, id, _ -> {});
+                out.write(part, 0, part.length - 1);
+            } while (!ForwardedResponse.isLast(part));
+        } catch (IOException e) {
+            try {
+                call(CANCEL, id, _ -> {}); // otherwise the leader holds the rest until its timeout
+            } catch (IOException notCancelled) {
+                e.addSuppressed(notCancelled);
+            }
+            throw e;
         }
-        return ForwardedHttpCodec.encode(
-                local.get().respondLocally(ForwardedHttpCodec.readRequest(new ByteArrayInputStream(request))));
+    }
+
+    private byte[] call(int type, String id, ApiResponse.BodyWriter payload) throws IOException {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        out.write(type);
+        new DataOutputStream(out).writeUTF(id);
+        payload.writeTo(out);
+        return leader.call(out.toByteArray(), TIMEOUT);
+    }
+
+    /** Serves another node's call. Blocks. */
+    public byte[] serve(byte[] call) throws IOException {
+        ByteArrayInputStream in = new ByteArrayInputStream(call);
+        int type = in.read();
+        String id = new DataInputStream(in).readUTF();
+        ForwardedResponse response = type == REQUEST ? respond(id, in) : responses.get(id);
+        if (response == null) {
+            throw new IOException("the leader no longer has the response");
+        }
+        return switch (type) {
+            case REQUEST, NEXT_PART -> response.nextPart();
+            case CANCEL -> {
+                response.cancel();
+                yield new byte[0];
+            }
+            default -> throw new IOException("unknown type of forwarded request");
+        };
+    }
+
+    private ForwardedResponse respond(String id, ByteArrayInputStream request) throws IOException {
+        ApiResponse result = local == null
+                ? ApiResponse.error(503, "unavailable", "the leader is starting")
+                : local.get().respond(ForwardedHttpCodec.readRequest(request));
+        ForwardedResponse response = new ForwardedResponse(result, () -> responses.remove(id));
+        responses.put(id, response);
+        response.start();
+        return response;
     }
 }

@@ -38,6 +38,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.json.JsonMapper;
 
 /** Clients of followers, in a cluster with mutual TLS. */
 class ClusterForwardingTest {
@@ -120,6 +121,24 @@ class ClusterForwardingTest {
         assertThat(AdminSocketClient.request(cluster.data("b"), "GET", "/api/x", null).status()).isEqualTo(404);
         assertThat(askFollower("POST", "/api/internal/configuration", "guest", "{}").statusCode()).isEqualTo(404);
         assertThatThrownBy(cluster.node("b")::counters).hasMessageContaining("the leader is a");
+    }
+
+    /** JSON needs six bytes for each control character, so the response exceeds even a frame between nodes. */
+    @Test
+    void shouldReturnEveryMessageThatAGetThroughAFollowerConsumes() throws Exception {
+        String body = "\1".repeat(1 << 20);
+        Channel channel = cluster.connect("a").createChannel();
+        for (int i = 0; i < 11; i++) {
+            publish(channel, "consumed", body);
+        }
+
+        HttpResponse<String> response = askFollower("POST", "/api/queues/%2F/consumed/get", "guest",
+                "{\"count\": 11, \"ackmode\": \"ack_requeue_false\", \"truncate\": 1048576}");
+
+        assertThat(channel.messageCount("consumed")).isZero();
+        assertThat(response.statusCode()).isEqualTo(200);
+        assertThat(JsonMapper.shared().readTree(response.body()).valueStream()
+                .map(message -> message.path("payload").asString().equals(body))).hasSize(11).containsOnly(true);
     }
 
     @Test

@@ -1,0 +1,82 @@
+package io.sluicemq.management.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class LeaderForwarderTest {
+
+    private static final int PART = ForwardedResponse.PART_BYTES;
+
+    private final List<Integer> frames = new ArrayList<>();
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, PART - 25, PART - 24, PART - 23, PART - 22, PART, 3 * PART + 1})
+    void shouldForwardResponseOfAnySizeInBoundedParts(int size) {
+        byte[] body = new byte[size];
+        new Random(size).nextBytes(body);
+
+        ApiResponse response = forward(new ApiResponse(201, ApiResponse.JSON, body, Map.of()));
+
+        assertThat(response.status()).isEqualTo(201);
+        assertThat(response.contentType()).isEqualTo(ApiResponse.JSON);
+        assertThat(Arrays.mismatch(response.body(), body)).isEqualTo(-1);
+        assertThat(frames).allMatch(length -> length <= PART);
+    }
+
+    @Test
+    void shouldStopWritingOnTheLeaderWhenTheClientDisconnects() throws Exception {
+        CompletableFuture<Void> ended = new CompletableFuture<>();
+        ApiResponse response = forward(ApiResponse.streamedJson(out -> {
+            try {
+                out.write(new byte[3 * PART]);
+            } finally {
+                ended.complete(null);
+            }
+        }));
+        OutputStream disconnected = OutputStream.nullOutputStream();
+        disconnected.close();
+
+        assertThatThrownBy(() -> response.stream().writeTo(disconnected)).isInstanceOf(IOException.class);
+
+        assertThat(ended).succeedsWithin(Duration.ofSeconds(30));
+    }
+
+    @Test
+    void shouldNotEndAFailedResponseAsIfItWereComplete() {
+        ApiResponse response = forward(ApiResponse.streamedJson(out -> {
+            out.write(new byte[2 * PART]);
+            throw new IllegalStateException("expected by the test");
+        }));
+
+        assertThatThrownBy(response::body).hasRootCauseMessage("the leader failed to write the response");
+    }
+
+    private ApiResponse forward(ApiResponse response) {
+        LeaderForwarder leader = new LeaderForwarder(() -> false, (_, _) -> {
+            throw new IOException("the leader forwards nothing");
+        });
+        leader.start(() -> _ -> response);
+        LeaderForwarder follower = new LeaderForwarder(() -> true, (call, _) -> {
+            byte[] frame = leader.serve(call);
+            frames.add(frame.length);
+            return frame;
+        });
+        return follower.forward(new HttpApi.Request(
+                "POST", "/api/x", Map.of(), Map.of(), HttpApi.Body.NONE, ApiRequest.ADMIN_SOCKET));
+    }
+}
