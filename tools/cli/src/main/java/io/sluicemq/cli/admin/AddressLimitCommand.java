@@ -3,15 +3,12 @@ package io.sluicemq.cli.admin;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
-import io.sluicemq.cli.text.TerminalEscaper;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 import tools.jackson.databind.node.ObjectNode;
 
 /** {@code sluicemq limit}: overrides address limits at run time. */
@@ -30,9 +27,6 @@ import tools.jackson.databind.node.ObjectNode;
         })
 public final class AddressLimitCommand implements Callable<Integer> {
 
-    @Spec
-    private CommandSpec spec;
-
     @Parameters(index = "0", paramLabel = "PATTERN", description = "Address name or pattern.")
     private String match;
 
@@ -44,15 +38,13 @@ public final class AddressLimitCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        return broker.run(api -> {
+        return broker.report(api -> {
             ObjectNode body = JsonYamlCodec.object();
             limits.forEach(body::put);
             api.put(HttpApiClient.path("address-settings", match), body);
-            spec.commandLine().getErr()
-                    .println(TerminalEscaper.escape("limits set for " + match + ": " + limits.entrySet().stream()
-                            .map(each -> each.getKey() + "=" + each.getValue())
-                            .collect(Collectors.joining(" "))));
-            return 0;
+            return "limits set for " + match + ": " + limits.entrySet().stream()
+                    .map(each -> each.getKey() + "=" + each.getValue())
+                    .collect(Collectors.joining(" "));
         });
     }
 }

@@ -3,7 +3,6 @@ package io.sluicemq.cli.admin;
 import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
-import io.sluicemq.cli.text.TerminalEscaper;
 import java.util.Map;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -36,12 +35,11 @@ public final class CloseConnectionCommand extends CommandGroup {
             throw new ParameterException(
                     spec.subcommands().get("connection"), "--reason: expected 1 to 200 ASCII characters");
         }
-        return broker.run(api -> {
+        return broker.report(api -> {
             String full = ConnectionLookup.find(api, name).path("name").asString();
             api.delete(HttpApiClient.path("connections", full), Map.of(),
                     reason == null ? Map.of() : Map.of("X-Reason", reason));
-            spec.commandLine().getErr().println(TerminalEscaper.escape("connection " + full + " closed"));
-            return 0;
+            return "connection " + full + " closed";
         });
     }
 }

@@ -6,7 +6,6 @@ import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
-import io.sluicemq.cli.text.TerminalEscaper;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;
@@ -48,11 +47,11 @@ public final class DeclareCommand extends CommandGroup {
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) Map<String,
                     String> arguments,
             @Mixin BrokerConnectionOptions broker) {
-        return broker.run(api -> {
+        return broker.report(api -> {
             ObjectNode body = JsonYamlCodec.object().put("durable", !nonDurable).put("auto_delete", autoDelete);
             body.set("arguments", ArgumentValueParser.object(arguments));
             boolean created = api.create(HttpApiClient.path("queues", api.virtualHost(), name), body);
-            return report("queue " + name + (created ? " created" : " already exists"));
+            return "queue " + name + (created ? " created" : " already exists");
         });
     }
 
@@ -70,7 +69,7 @@ public final class DeclareCommand extends CommandGroup {
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) Map<String,
                     String> arguments,
             @Mixin BrokerConnectionOptions broker) {
-        return broker.run(api -> {
+        return broker.report(api -> {
             ObjectNode body = JsonYamlCodec.object()
                     .put("type", type)
                     .put("durable", !nonDurable)
@@ -88,7 +87,7 @@ public final class DeclareCommand extends CommandGroup {
                                                 .map(nearest -> ", did you mean " + nearest + "?").orElse(""))
                         : e;
             }
-            return report("exchange " + name + (created ? " created" : " already exists"));
+            return "exchange " + name + (created ? " created" : " already exists");
         });
     }
 
@@ -108,11 +107,11 @@ public final class DeclareCommand extends CommandGroup {
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) Map<String,
                     String> arguments,
             @Mixin BrokerConnectionOptions broker) {
-        return broker.run(api -> {
+        return broker.report(api -> {
             ObjectNode body = JsonYamlCodec.object().put("routing_key", key);
             body.set("arguments", ArgumentValueParser.object(arguments));
             api.post(BindingApiPath.path(api, source, destination, toExchange), body);
-            return report("binding from " + source + " to " + destination + " declared");
+            return "binding from " + source + " to " + destination + " declared";
         });
     }
 
@@ -122,14 +121,9 @@ public final class DeclareCommand extends CommandGroup {
     int vhost(
             @Parameters(paramLabel = "NAME", description = "Virtual host name.") String name,
             @Mixin BrokerConnectionOptions broker) {
-        return broker.run(api -> {
+        return broker.report(api -> {
             boolean created = api.create(HttpApiClient.path("vhosts", name), JsonYamlCodec.object());
-            return report("vhost " + name + (created ? " created" : " already exists"));
+            return "vhost " + name + (created ? " created" : " already exists");
         });
-    }
-
-    private int report(String message) {
-        spec.commandLine().getErr().println(TerminalEscaper.escape(message));
-        return 0;
     }
 }

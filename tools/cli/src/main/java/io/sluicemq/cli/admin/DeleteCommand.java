@@ -4,7 +4,6 @@ import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
-import io.sluicemq.cli.text.TerminalEscaper;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -38,7 +37,7 @@ public final class DeleteCommand extends CommandGroup {
             @Option(names = "--if-empty", description = "Fail if the queue has messages.") boolean ifEmpty,
             @Option(names = "--if-unused", description = "Fail if the queue has consumers.") boolean ifUnused,
             @Mixin BrokerConnectionOptions broker) {
-        return broker.run(api -> {
+        return broker.report(api -> {
             Map<String, String> query = new LinkedHashMap<>();
             if (ifEmpty) {
                 query.put("if-empty", "true");
@@ -47,7 +46,7 @@ public final class DeleteCommand extends CommandGroup {
                 query.put("if-unused", "true");
             }
             api.delete(HttpApiClient.path("queues", api.virtualHost(), name), query, Map.of());
-            return report("queue " + name + " deleted");
+            return "queue " + name + " deleted";
         });
     }
 
@@ -58,11 +57,11 @@ public final class DeleteCommand extends CommandGroup {
             @Parameters(paramLabel = "NAME", description = "Exchange name.") String name,
             @Option(names = "--if-unused", description = "Fail if it is the source of a binding.") boolean ifUnused,
             @Mixin BrokerConnectionOptions broker) {
-        return broker.run(api -> {
+        return broker.report(api -> {
             api.delete(
                     HttpApiClient.path("exchanges", api.virtualHost(), name),
                     ifUnused ? Map.of("if-unused", "true") : Map.of(), Map.of());
-            return report("exchange " + name + " deleted");
+            return "exchange " + name + " deleted";
         });
     }
 
@@ -79,7 +78,7 @@ public final class DeleteCommand extends CommandGroup {
                     description = "Selects among bindings with the same key. Repeatable.") Map<String,
                             String> arguments,
             @Mixin BrokerConnectionOptions broker) {
-        return broker.run(api -> {
+        return broker.report(api -> {
             String path = BindingApiPath.path(api, source, destination, toExchange);
             List<JsonNode> found = api.get(path).valueStream()
                     .filter(each -> each.path("routing_key").asString().equals(key))
@@ -94,7 +93,7 @@ public final class DeleteCommand extends CommandGroup {
             }
             String id = found.getFirst().path("properties_key").asString();
             api.delete(path + HttpApiClient.path(id).substring("/api".length()), Map.of(), Map.of());
-            return report("binding from " + source + " to " + destination + " deleted");
+            return "binding from " + source + " to " + destination + " deleted";
         });
     }
 
@@ -104,9 +103,9 @@ public final class DeleteCommand extends CommandGroup {
     int vhost(
             @Parameters(paramLabel = "NAME", description = "Virtual host name.") String name,
             @Mixin BrokerConnectionOptions broker) {
-        return broker.run(api -> {
+        return broker.report(api -> {
             api.delete(HttpApiClient.path("vhosts", name), Map.of(), Map.of());
-            return report("vhost " + name + " deleted");
+            return "vhost " + name + " deleted";
         });
     }
 
@@ -116,14 +115,9 @@ public final class DeleteCommand extends CommandGroup {
     int limit(
             @Parameters(paramLabel = "PATTERN", description = "Address name or pattern.") String name,
             @Mixin BrokerConnectionOptions broker) {
-        return broker.run(api -> {
+        return broker.report(api -> {
             api.delete(HttpApiClient.path("address-settings", name), Map.of(), Map.of());
-            return report("limits removed for " + name);
+            return "limits removed for " + name;
         });
-    }
-
-    private int report(String message) {
-        spec.commandLine().getErr().println(TerminalEscaper.escape(message));
-        return 0;
     }
 }

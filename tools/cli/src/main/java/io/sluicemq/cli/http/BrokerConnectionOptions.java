@@ -4,6 +4,7 @@ import io.sluicemq.cli.text.TerminalEscaper;
 import java.io.Console;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.function.Function;
 import java.util.function.ToIntFunction;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
@@ -64,6 +65,14 @@ public final class BrokerConnectionOptions {
     /** Runs {@code work} with a client, reports any failure, and returns the exit code. */
     public int run(ToIntFunction<HttpApiClient> work) {
         return run(spec, new HttpApiClient(config()), work);
+    }
+
+    /** Runs an action that has no output, and prints the line that it returns to standard error. */
+    public int report(Function<HttpApiClient, String> action) {
+        return run(api -> {
+            spec.commandLine().getErr().println(TerminalEscaper.escape(action.apply(api)));
+            return 0;
+        });
     }
 
     /** Like {@link #run(ToIntFunction)}, with any client, which it closes. */

@@ -1,0 +1,95 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.UnitFormat;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** The commands that perform one action on a queue and report it in one line. */
+public abstract class QueueActionCommand implements Callable<Integer> {
+
+    @Parameters(paramLabel = "QUEUE", description = "Queue name.")
+    private String queue;
+
+    @Mixin
+    private BrokerConnectionOptions broker;
+
+    QueueActionCommand() {}
+
+    /**
+     * Sends the request and returns what happened to the queue, such as {@code paused}.
+     *
+     * @param path the queue's path in the HTTP API
+     */
+    abstract String perform(HttpApiClient api, String path);
+
+    @Override
+    public Integer call() {
+        return broker.report(
+                api -> "queue " + queue + " " + perform(api, HttpApiClient.path("queues", api.virtualHost(), queue)));
+    }
+
+    /** {@code sluicemq pause}: suspends delivery from a queue. */
+    @Command(
+            name = "pause",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Pause delivery from a queue.",
+            footer = {
+                "",
+                "Publishing continues. The pause lasts until 'sluicemq resume' or a broker restart.",
+                "",
+                "  sluicemq pause orders"
+            })
+    public static final class Pause extends QueueActionCommand {
+
+        @Override
+        String perform(HttpApiClient api, String path) {
+            api.post(path + "/pause", JsonYamlCodec.object());
+            return "paused";
+        }
+    }
+
+    /** {@code sluicemq resume}: resumes delivery from a paused queue. */
+    @Command(
+            name = "resume",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Resume delivery from a paused queue.",
+            footer = {"", "Reverses 'sluicemq pause'.", "", "  sluicemq resume orders"})
+    public static final class Resume extends QueueActionCommand {
+
+        @Override
+        String perform(HttpApiClient api, String path) {
+            api.post(path + "/resume", JsonYamlCodec.object());
+            return "resumed";
+        }
+    }
+
+    /** {@code sluicemq purge}: deletes a queue's ready messages. */
+    @Command(
+            name = "purge",
+            mixinStandardHelpOptions = true,
+            sortOptions = false,
+            description = "Delete the ready messages of a queue.",
+            footer = {
+                "",
+                "Unacknowledged messages are kept. A purge cannot be undone; preview with 'sluicemq browse'.",
+                "",
+                "  sluicemq purge orders.old"
+            })
+    public static final class Purge extends QueueActionCommand {
+
+        @Override
+        String perform(HttpApiClient api, String path) {
+            long ready = api.get(path).path("messages_ready").asLong();
+            api.delete(path + "/contents", Map.of(), Map.of());
+            return "purged; it had " + UnitFormat.count(ready, "ready message");
+        }
+    }
+}
