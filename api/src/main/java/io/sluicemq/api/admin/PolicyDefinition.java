@@ -2,6 +2,7 @@ package io.sluicemq.api.admin;
 
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A RabbitMQ policy, as it was written. Of the policies that match a queue or exchange, the one with the highest
@@ -13,7 +14,7 @@ import java.util.Map;
  */
 public record PolicyDefinition(
         String virtualHost, String name, boolean operator, String pattern, String applyTo, int priority,
-        Map<String, Object> definition) {
+        Map<String, @Nullable Object> definition) {
 
     public static final List<String> TARGETS =
             List.of("all", "queues", "classic_queues", "quorum_queues", "streams", "exchanges");

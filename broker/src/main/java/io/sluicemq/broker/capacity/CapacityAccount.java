@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the bytes and messages held by a queue, exchange, topic or virtual host against its limits. Capacity is
@@ -92,12 +93,12 @@ public final class CapacityAccount {
     }
 
     /** The limits without temporary overrides, and a description of the slow consumer causing one, or null. */
-    private record BaseLimits(AddressLimits limits, String slowConsumer) {}
+    private record BaseLimits(AddressLimits limits, @Nullable String slowConsumer) {}
 
     private final Kind kind;
     private final String name;
     private final String virtualHost;
-    private final CapacityAccount parent;
+    private final @Nullable CapacityAccount parent;
     private final Loop home;
     private final BoundedUsage usage;
     private final SnapshotRef<AddressLimits> limits;
@@ -107,7 +108,7 @@ public final class CapacityAccount {
     private final ConcurrentCounter rejected = new ConcurrentCounter();
 
     /** @param home the loop that owns the gate; for a queue's account, the queue's loop */
-    public CapacityAccount(Kind kind, String name, String virtualHost, CapacityAccount parent, Loop home,
+    public CapacityAccount(Kind kind, String name, String virtualHost, @Nullable CapacityAccount parent, Loop home,
             AddressLimits limits) {
         this.kind = kind;
         this.name = name;
@@ -122,7 +123,7 @@ public final class CapacityAccount {
     }
 
     /** The enclosing account whose limits also apply, or null. */
-    public CapacityAccount parent() {
+    public @Nullable CapacityAccount parent() {
         return parent;
     }
 
@@ -181,7 +182,7 @@ public final class CapacityAccount {
      * @param nextBase the regular limits; requests that exceed them are rejected instead of blocked
      * @param slowConsumer a noun phrase that completes "blocked by"
      */
-    public void limits(AddressLimits next, AddressLimits nextBase, String slowConsumer) {
+    public void limits(AddressLimits next, AddressLimits nextBase, @Nullable String slowConsumer) {
         change(next, new BaseLimits(nextBase, slowConsumer));
     }
 
@@ -267,7 +268,7 @@ public final class CapacityAccount {
      * @param servedBy accounts whose gates have already served this request, where it may bypass other waiters
      * @return null on success, otherwise the account that is full
      */
-    public CapacityAccount reserve(Loop loop, long bytes, long messages, Grant grant, Set<CapacityAccount> servedBy) {
+    public @Nullable CapacityAccount reserve(Loop loop, long bytes, long messages, @Nullable Grant grant, Set<CapacityAccount> servedBy) {
         if (!take(loop, bytes, messages, grant, servedBy)) {
             return this;
         }
@@ -279,7 +280,7 @@ public final class CapacityAccount {
     }
 
     /** Reverses {@link #reserve}; pass the same grant. */
-    public void unreserve(Loop loop, long bytes, long messages, Grant grant) {
+    public void unreserve(Loop loop, long bytes, long messages, @Nullable Grant grant) {
         refund(loop, bytes, messages, grant);
         if (parent != null) {
             parent.refund(loop, bytes, messages, grant);
@@ -287,7 +288,7 @@ public final class CapacityAccount {
     }
 
     /** Like {@link #reserve}, but ignores the parent; returns whether it succeeded. */
-    public boolean take(Loop loop, long bytes, long messages, Grant grant, Set<CapacityAccount> servedBy) {
+    public boolean take(Loop loop, long bytes, long messages, @Nullable Grant grant, Set<CapacityAccount> servedBy) {
         if (grant != null && grant.account == this) {
             return grant.take(bytes, messages);
         }
@@ -307,7 +308,7 @@ public final class CapacityAccount {
     }
 
     /** Reverses {@link #take}; pass the same grant. */
-    public void refund(Loop loop, long bytes, long messages, Grant grant) {
+    public void refund(Loop loop, long bytes, long messages, @Nullable Grant grant) {
         if (grant != null && grant.account == this) {
             grant.put(bytes, messages);
         } else {
@@ -421,7 +422,7 @@ public final class CapacityAccount {
     }
 
     /** Describes the slow consumer that blocks producers; null if there is none or a base limit is also reached. */
-    private String slowConsumer() {
+    private @Nullable String slowConsumer() {
         BaseLimits now = base.get();
         boolean full = usage.usedBytes() >= maxBytes(now.limits) || usage.usedMessages() >= maxMessages(now.limits);
         return full ? null : now.slowConsumer;

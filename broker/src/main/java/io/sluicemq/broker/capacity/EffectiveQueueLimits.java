@@ -4,6 +4,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Combines a queue's address limits with its slow-consumer policy and keeps the account up to date. The cycle policy
@@ -14,10 +15,10 @@ public final class EffectiveQueueLimits {
 
     private final CapacityAccount account;
     private AddressLimits configured;
-    private SlowConsumerSettings rule;
+    private @Nullable SlowConsumerSettings rule;
     /** The message limit while producers are blocked. */
     private long blockAt = SlowConsumerSettings.NONE;
-    private String blockReason;
+    private @Nullable String blockReason;
 
     public EffectiveQueueLimits(CapacityAccount account) {
         this.account = account;
@@ -34,7 +35,7 @@ public final class EffectiveQueueLimits {
     }
 
     /** Replaces the slow-consumer settings (null for none) and unblocks producers. */
-    public void rule(SlowConsumerSettings next) {
+    public void rule(@Nullable SlowConsumerSettings next) {
         rule = next;
         blockAt = SlowConsumerSettings.NONE;
         apply();
@@ -79,7 +80,7 @@ public final class EffectiveQueueLimits {
         if (rule != null && rule.cycles()) {
             return rule.ringLimits(configured);
         }
-        if (!isBlocking()) {
+        if (rule == null || !isBlocking()) {
             return configured;
         }
         boolean blocks = configured.policy() == AddressFullPolicy.BLOCK;

@@ -6,6 +6,7 @@ import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
 import java.util.List;
 import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The accounts of one virtual host's limited topics. Topics are not declared, so the first publish creates the account,
@@ -21,7 +22,7 @@ public final class TopicAccountRegistry {
      * @param unlimited a direct-mapped cache of topics without a limit, or null if no topic has one. Loops share it
      *     without synchronization: strings are immutable, and a lost update only repeats the pattern match.
      */
-    private record CachedSettings(AddressSettings settings, String[] unlimited) {
+    private record CachedSettings(AddressSettings settings, String @Nullable [] unlimited) {
 
         CachedSettings(AddressSettings settings) {
             this(settings, settings.mayLimitMulticastAddresses() ? new String[CACHE_SLOTS] : null);
@@ -44,7 +45,7 @@ public final class TopicAccountRegistry {
     }
 
     /** Returns the topic's account, or null if it is unlimited. */
-    public CapacityAccount accountOf(String topic) {
+    public @Nullable CapacityAccount accountOf(String topic) {
         CachedSettings now = current.get();
         if (now.unlimited == null) {
             return null;

@@ -1,2 +1,5 @@
 /** Flow control: capacity accounting, and the gates at which blocked producers wait. */
+@NullMarked
 package io.sluicemq.broker.capacity;
+
+import org.jspecify.annotations.NullMarked;

@@ -7,6 +7,7 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Map;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Defines the queue that stores one address's deferred messages. Its messages expire immediately, and dead-lettering
@@ -19,7 +20,7 @@ public final class DeferralQueue {
     private static final String PREFIX = "amq.deferred.";
     private static final int MAX_ADDRESS_CHARACTERS = 64;
 
-    private static final Map<String, Object> ARGUMENTS = Map.of(
+    private static final Map<String, @Nullable Object> ARGUMENTS = Map.of(
             "x-message-ttl", 0,
             "x-dead-letter-exchange", "",
             "x-dead-letter-strategy", "at-least-once",

@@ -29,6 +29,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Compares {@link TopologyDeclarations} with a virtual host's topology, and creates what is missing. Built on any
@@ -45,7 +46,7 @@ public final class DeclarationPlan {
     private final String hostName;
     private final RoutingTable<QueueProxy> existing;
     private final VirtualHostPolicies defaults;
-    private final Function<String, MessageFilter> filters;
+    private final Function<String, @Nullable MessageFilter> filters;
     private final List<Rejection> rejections = new ArrayList<>();
     private final Set<String> rejectedExchanges = new HashSet<>();
     private final Set<String> rejectedQueues = new HashSet<>();
@@ -57,7 +58,7 @@ public final class DeclarationPlan {
     /** @param host null to plan for an empty virtual host, without {@link #apply} */
     public DeclarationPlan(
             TopologyDeclarations wanted, VirtualHost host, String defaultQueueType,
-            Function<String, MessageFilter> filters) {
+            Function<String, @Nullable MessageFilter> filters) {
         this.host = host;
         this.hostName = wanted.virtualHost();
         this.existing = host == null ? RoutingTable.withDefaults() : host.table();

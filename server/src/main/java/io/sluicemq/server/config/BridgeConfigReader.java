@@ -28,6 +28,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Validates one entry of {@code bridges} or {@code federations}, and reads the files that it refers to. */
 public final class BridgeConfigReader {
@@ -136,7 +137,7 @@ public final class BridgeConfigReader {
                 entry.get(BridgeConfigKeys.MAX_RETRY_INTERVAL));
     }
 
-    private String password() {
+    private @Nullable String password() {
         boolean inline = entry.has(BridgeConfigKeys.PASSWORD);
         boolean inFile = entry.has(BridgeConfigKeys.PASSWORD_FILE);
         if (inline && inFile) {

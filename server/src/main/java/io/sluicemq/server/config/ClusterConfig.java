@@ -5,6 +5,8 @@ import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.cluster.ClusterOptions;
 import io.sluicemq.transport.TlsServerContext;
 import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The validated {@code cluster} section, with the contents of its TLS files.
@@ -17,11 +19,11 @@ public record ClusterConfig(
         ClusterOptions options,
         ClusterConfigKeys.FollowerClients followerClients,
         Map<String, BridgeUrl> clientUris,
-        TlsServerContext serverTls,
+        @Nullable TlsServerContext serverTls,
         BridgeTlsConfig clientTls) {
 
     public ClusterOptions.NodeAddress ownAddress() {
-        return options.nodes().get(options.node());
+        return Objects.requireNonNull(options.nodes().get(options.node()));
     }
 
     /** Whether a running node can apply {@code next}: it can neither rebind its ports nor switch TLS on or off. */

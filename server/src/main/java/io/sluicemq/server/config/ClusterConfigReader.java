@@ -28,11 +28,13 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.regex.Pattern;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedKeyManager;
 import javax.net.ssl.X509ExtendedTrustManager;
+import org.jspecify.annotations.Nullable;
 
 /** Validates the {@code cluster} section and reads its TLS files. */
 public final class ClusterConfigReader {
@@ -46,8 +48,8 @@ public final class ClusterConfigReader {
     private final Map<String, NodeAddress> nodes = new LinkedHashMap<>();
     private final Map<String, BridgeUrl> clientUris = new LinkedHashMap<>();
     private final Map<HostPort, String> usedPorts = new HashMap<>();
-    private ClusterOptions.MutualTls mutualTls;
-    private TlsServerContext serverTls;
+    private ClusterOptions.@Nullable MutualTls mutualTls;
+    private @Nullable TlsServerContext serverTls;
     private BridgeTlsConfig clientTls = BridgeTlsConfig.DEFAULT;
 
     private ClusterConfigReader(ConfigValues root) {
@@ -56,7 +58,7 @@ public final class ClusterConfigReader {
     }
 
     /** Returns null for a single broker. All required keys must be present. */
-    public static ClusterConfig read(ConfigValues settings, ServerConfig config, String version)
+    public static @Nullable ClusterConfig read(ConfigValues settings, ServerConfig config, String version)
             throws ConfigException {
         return settings.has(ClusterConfigKeys.CLUSTER)
                 ? new ClusterConfigReader(settings).assemble(config, version)
@@ -82,7 +84,7 @@ public final class ClusterConfigReader {
             throw new ConfigException(problems);
         }
         ClusterOptions options = new ClusterOptions(
-                config.data(),
+                Objects.requireNonNull(config.data()),
                 node,
                 host,
                 nodes,

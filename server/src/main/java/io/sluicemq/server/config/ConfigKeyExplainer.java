@@ -29,7 +29,7 @@ public final class ConfigKeyExplainer {
     public static String explain(String key) throws ConfigException {
         ConfigSection section = ServerConfigKeys.ROOT;
         ConfigEntry entry = section;
-        ConfigEntry topLevel = null;
+        ConfigEntry topLevel = section;
         String path = "";
         String[] words = key.isEmpty() ? new String[0] : key.replaceAll("\\[[^]]*]", "").split("\\.");
         for (int i = 0; i < words.length; i++) {
@@ -47,7 +47,7 @@ public final class ConfigKeyExplainer {
                                 "incomplete key '" + key + "': use " + String.join(" or ", full))));
             }
             entry = found.get();
-            topLevel = topLevel == null ? entry : topLevel;
+            topLevel = i == 0 ? entry : topLevel;
             path += path.isEmpty() ? words[i] : "." + words[i];
             section = inside(entry);
         }

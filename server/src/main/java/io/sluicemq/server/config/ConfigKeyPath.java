@@ -16,6 +16,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The path to a configuration entry, as written on the command line or in an environment variable name.
@@ -95,14 +96,14 @@ public final class ConfigKeyPath {
     }
 
     /** Returns the variable name for a key, without the prefix; null for a key in a list element. */
-    public static String variable(String key) {
+    public static @Nullable String variable(String key) {
         return key.contains("[")
                 ? null
                 : key.toUpperCase(Locale.ROOT).replace(".", LEVEL_SEPARATOR).replace('-', '_');
     }
 
     /** Sets an option from text, or a section or list from YAML. Returns the canonical path; null if unknown. */
-    public String set(ConfigValues root, String value, List<ConfigProblem> problems) {
+    public @Nullable String set(ConfigValues root, String value, List<ConfigProblem> problems) {
         ResolvedEntry target = resolve(root, problems);
         if (target == null) {
             return null;
@@ -139,7 +140,7 @@ public final class ConfigKeyPath {
     }
 
     /** Reports a problem and returns null if the path does not resolve. */
-    private ResolvedEntry resolve(ConfigValues root, List<ConfigProblem> problems) {
+    private @Nullable ResolvedEntry resolve(ConfigValues root, List<ConfigProblem> problems) {
         ConfigValues settings = root;
         String prefix = "";
         int at = 0;
@@ -196,7 +197,7 @@ public final class ConfigKeyPath {
         }
     }
 
-    private ConfigValues reject(String path, ConfigSectionList list, List<ConfigProblem> problems) {
+    private @Nullable ConfigValues reject(String path, ConfigSectionList list, List<ConfigProblem> problems) {
         problems.add(ConfigProblem.of(location, path, variable
                 ? path + " is a list: expected the whole list in YAML, such as [{" + list.identity().key() + ": …}, …]"
                 : path + " is a list: select an element with " + path + "[" + list.identity().key() + "].KEY"));
@@ -210,7 +211,7 @@ public final class ConfigKeyPath {
         return variable ? names.filter(same).findFirst() : Optional.empty();
     }
 
-    private ConfigValues named(
+    private @Nullable ConfigValues named(
             ConfigValues settings, ConfigSectionMap named, String name, String path, List<ConfigProblem> problems) {
         try {
             named.name().parse(name);
@@ -221,7 +222,7 @@ public final class ConfigKeyPath {
         }
     }
 
-    private ConfigValues element(
+    private @Nullable ConfigValues element(
             ConfigValues settings, ConfigSectionList list, String identity, String path, List<ConfigProblem> problems) {
         for (ConfigValues item : settings.list(list)) {
             if (item.find(list.identity()).equals(Optional.of(identity))) {

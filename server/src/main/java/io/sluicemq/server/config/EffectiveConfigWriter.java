@@ -11,6 +11,7 @@ import io.sluicemq.server.config.format.YamlFormatter;
 import io.sluicemq.server.config.listener.ListenerConfigKeys;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes the effective configuration as YAML, including defaults and the source of each explicit value. Apart from
@@ -95,7 +96,7 @@ public final class EffectiveConfigWriter {
 
     /** @param location the source of the whole map, or null to omit it */
     private void named(String indent, ConfigSectionMap named, Map<String, ConfigValues> items,
-            ConfigLocation location) {
+            @Nullable ConfigLocation location) {
         if (items.isEmpty()) {
             return;
         }
@@ -122,7 +123,7 @@ public final class EffectiveConfigWriter {
         }
     }
 
-    private void line(String line, ConfigLocation location) {
+    private void line(String line, @Nullable ConfigLocation location) {
         text.append(line);
         if (location != null) {
             text.append(" ".repeat(Math.max(1, COMMENT_COLUMN - line.length()))).append("# ")

@@ -38,6 +38,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A validated broker configuration.
@@ -51,14 +52,14 @@ import java.util.Set;
  * @param hostLimits connection, queue and message size limits of the virtual hosts that have any
  */
 public record ServerConfig(
-        Path data,
+        @Nullable Path data,
         int ioThreads,
         Duration maxReadDelay,
         boolean anonymousLogin,
         List<ListenerConfig> listeners,
         List<String> virtualHosts,
         List<UserConfig> users,
-        Path usersFile,
+        @Nullable Path usersFile,
         boolean usersFileRequired,
         LimitsConfig limits,
         StorageConfig storage,
@@ -201,7 +202,7 @@ public record ServerConfig(
     }
 
     /** Returns null if a required key is missing. */
-    private static TlsConfig tls(String listener, ConfigValues section, List<ConfigProblem> problems) {
+    private static @Nullable TlsConfig tls(String listener, ConfigValues section, List<ConfigProblem> problems) {
         Path clientCa = section.find(ListenerConfigKeys.TLS_CLIENT_CA).orElse(null);
         TlsServerContext.ClientAuth clientAuth = section.get(ListenerConfigKeys.TLS_CLIENT_AUTH);
         String key = ListenerConfigKeys.LISTENERS.key() + "." + listener + "." + ListenerConfigKeys.LISTENER_TLS.key();
@@ -262,7 +263,7 @@ public record ServerConfig(
     }
 
     /** Returns null if the user has no valid {@code password-hash}. */
-    private static HashedPassword passwordHash(ConfigValues user, List<ConfigProblem> problems) {
+    private static @Nullable HashedPassword passwordHash(ConfigValues user, List<ConfigProblem> problems) {
         String key = UserConfigKeys.USERS.key();
         String subject = "user " + user.find(UserConfigKeys.USER_NAME).orElse("");
         if (user.has(UserConfigKeys.USER_PASSWORD) == user.has(UserConfigKeys.USER_PASSWORD_HASH)) {
@@ -286,7 +287,7 @@ public record ServerConfig(
     }
 
     /** Returns null if the user has no {@code permissions} key. */
-    private static Map<String, PermissionGrant> permissions(
+    private static @Nullable Map<String, PermissionGrant> permissions(
             ConfigValues user, String name, List<String> virtualHosts, List<ConfigProblem> problems) {
         if (!user.has(UserConfigKeys.USER_PERMISSIONS)) {
             return null;

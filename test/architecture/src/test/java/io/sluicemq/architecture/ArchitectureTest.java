@@ -131,7 +131,7 @@ class ArchitectureTest {
                 "io.sluicemq.broker..",
                 "io.sluicemq.transport..", "io.sluicemq.protocol.amqp091..", "io.sluicemq.protocol.amqp10..",
                 "io.sluicemq.management..", "io.sluicemq.server..", "io.sluicemq.cli..",
-                "io.sluicemq.dist..", "io.sluicemq.bridge..", "io.sluicemq.bench..", "io.sluicemq.importer..").check(ProductionCode.CLASSES);
+                "io.sluicemq.dist..", "io.sluicemq.bridge..", "io.sluicemq.bench..").check(ProductionCode.CLASSES);
     }
 
     /** A class name in a log line or stack trace must identify one class. */

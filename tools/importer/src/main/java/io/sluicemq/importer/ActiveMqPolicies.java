@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 
 /** Translates the destination policies and the redelivery plugin of ActiveMQ Classic to address settings. */
@@ -40,7 +41,7 @@ final class ActiveMqPolicies {
                 .filter(wider -> ImportedConfig.bySpecificity(pattern, wider) < 0
                         && ImportedConfig.overlap(pattern, wider))
                 .forEach(wider -> NEUTRAL.keySet().stream().sorted().filter(config.addressSettings(wider)::has)
-                        .forEach(key -> byDefault(pattern, key, NEUTRAL.get(key), entry))));
+                        .forEach(key -> byDefault(pattern, key, Objects.requireNonNull(NEUTRAL.get(key)), entry))));
         source.each("redeliveryPolicy",
                 policy -> ActiveMqTranslator.entryPatterns(policy).forEach(each -> redelivery(policy, each)));
         for (SourceNode broker : brokers) {

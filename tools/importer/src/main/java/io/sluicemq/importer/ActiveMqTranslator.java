@@ -159,7 +159,7 @@ final class ActiveMqTranslator {
                 String name = target.find("physicalName", "queue")
                         .orElseThrow(() -> target.unsupported("a topic can forward only to queues")).text();
                 queues.append(name,
-                        new OutputNode(target).put("name", name).put("filter", target.text("selector", null)));
+                        new OutputNode(target).put("name", name).put("filter", target.findText("selector").orElse(null)));
             });
         }
         if (topic.flag("forwardOnly", true)) {

@@ -11,12 +11,13 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Translates the core bridges, federations and AMQP broker connections of Artemis and HornetQ. */
 final class ArtemisBridgeTranslator {
 
     private static final String WINDOW = "consumer-window-size";
-    private static final Function<SourceNode, Object> WINDOW_SIZE = node -> {
+    private static final Function<SourceNode, @Nullable Object> WINDOW_SIZE = node -> {
         if (node.bytes() < 0) {
             throw node.unsupported("the window cannot be unlimited; messages are pulled in batches instead");
         }

@@ -15,6 +15,7 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Translates Artemis's broker.xml and the files of HornetQ, from which its format descends. */
 final class ArtemisTranslator {
@@ -232,7 +233,7 @@ final class ArtemisTranslator {
         queuesByAddress.computeIfAbsent(address, key -> new ArrayList<>()).add(name);
     }
 
-    private static String filter(SourceNode filter) {
+    private static @Nullable String filter(SourceNode filter) {
         String text = filter.find("string").orElse(filter).text()
                 .replaceAll("\\b(AMQ|HQ)(Priority|Expiration|Timestamp)\\b(?=([^']*'[^']*')*[^']*$)", "JMS$2");
         if (CORE_IDENTIFIER.matcher(text.replaceAll("'[^']*'", "")).find()) {

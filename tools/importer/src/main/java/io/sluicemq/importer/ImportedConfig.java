@@ -7,6 +7,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** The SluiceMQ configuration that the translators of all files fill. */
 final class ImportedConfig {
@@ -24,7 +25,7 @@ final class ImportedConfig {
     final RolePermissions access = new RolePermissions();
 
     private final Set<String> virtualHosts = new LinkedHashSet<>();
-    private SourceNode needsUsers;
+    private @Nullable SourceNode needsUsers;
 
     ImportedConfig() {
         // Fixes the order of the output.
@@ -84,7 +85,7 @@ final class ImportedConfig {
     }
 
     /** Adds a listener. One with TLS is commented out, because its keys are in a Java key store. */
-    void listener(SourceNode source, String name, String host, int port, String clientAuth) {
+    void listener(SourceNode source, String name, String host, int port, @Nullable String clientAuth) {
         expectUsers(source);
         OutputNode listener = new OutputNode(source).put("host", host.replaceAll("[\\[\\]]", "")).put("port", port);
         root.at("listeners").add(name, listener);

@@ -7,7 +7,9 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A section, list or value of the YAML output, with the source setting that it came from.
@@ -24,23 +26,23 @@ final class OutputNode {
     /** Children by key, and list elements by identity. */
     private final Map<String, OutputNode> index = new HashMap<>();
 
-    private final SourceNode origin;
-    private OutputNode parent;
+    private final @Nullable SourceNode origin;
+    private @Nullable OutputNode parent;
     /** Null for a list element. */
-    private String key;
+    private @Nullable String key;
     /** Null for a section or list. */
-    private Object value;
+    private @Nullable Object value;
 
     private boolean separable;
     private boolean disabled;
 
     /** Creates a detached section. {@code origin} may be null if the section is not separable. */
-    OutputNode(SourceNode origin) {
+    OutputNode(@Nullable SourceNode origin) {
         this.origin = origin;
     }
 
     SourceNode origin() {
-        return origin;
+        return Objects.requireNonNull(origin, "only a separable node needs an origin");
     }
 
     /** Returns the section or list with a key, creating it if necessary. It is written only if it has content. */
@@ -61,7 +63,7 @@ final class OutputNode {
     }
 
     /** Sets a key that this section cannot do without. Null and empty values are omitted. */
-    OutputNode put(String childKey, Object childValue) {
+    OutputNode put(String childKey, @Nullable Object childValue) {
         if (childValue != null && !childValue.equals(Map.of())) {
             at(childKey).value = childValue;
         }
@@ -69,7 +71,7 @@ final class OutputNode {
     }
 
     /** Sets a separable key, which may be a path such as {@code limits.heartbeat}. The first value is kept. */
-    void option(String path, Object childValue, SourceNode source) {
+    void option(String path, @Nullable Object childValue, SourceNode source) {
         String[] steps = path.split("\\.", 2);
         if (steps.length == 2) {
             at(steps[0]).option(steps[1], childValue, source);
@@ -103,13 +105,13 @@ final class OutputNode {
     private boolean isNew(String identity, OutputNode candidate) {
         OutputNode first = index.get(identity);
         if (first != null && !first.content().equals(candidate.content())) {
-            candidate.origin.note(Kind.UNSUPPORTED, "'" + identity + "' is already set differently by "
-                    + first.origin.location().source() + ":" + first.origin.location().line());
+            candidate.origin().note(Kind.UNSUPPORTED, "'" + identity + "' is already set differently by "
+                    + first.origin().location().source() + ":" + first.origin().location().line());
         }
         return first == null;
     }
 
-    private OutputNode attach(String childKey, OutputNode child) {
+    private OutputNode attach(@Nullable String childKey, OutputNode child) {
         child.key = childKey;
         child.parent = this;
         children.add(child);
@@ -141,7 +143,7 @@ final class OutputNode {
         }
         if (!disabled) {
             disabled = true;
-            origin.note(Kind.UNSUPPORTED, "commented out: " + reason);
+            origin().note(Kind.UNSUPPORTED, "commented out: " + reason);
         }
         return true;
     }

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Translates the slow-consumer rules of the Qpid Java broker, as designed and as released in virtualhosts.xml. */
 final class QpidTranslator {
@@ -49,7 +50,7 @@ final class QpidTranslator {
         return topic.at("key").content().toString();
     }
 
-    private static Object age(SourceNode millis) {
+    private static @Nullable Object age(SourceNode millis) {
         return millis.number() > 0 ? SettingMapping.millis(millis) : null;
     }
 

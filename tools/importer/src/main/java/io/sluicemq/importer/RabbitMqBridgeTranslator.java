@@ -2,8 +2,8 @@ package io.sluicemq.importer;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.security.ResourceNamePattern;
 import io.sluicemq.importer.ImportNote.Kind;
+import io.sluicemq.security.ResourceNamePattern;
 import java.net.URLEncoder;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -11,6 +11,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** Translates RabbitMQ's shovels and federation upstreams. */
 final class RabbitMqBridgeTranslator {
@@ -154,7 +155,7 @@ final class RabbitMqBridgeTranslator {
         link.addTo(config);
     }
 
-    private static String remoteQueue(String remote, String local) {
+    private static @Nullable String remoteQueue(String remote, String local) {
         return remote.equals(local) ? null : "/queues/" + encode(remote);
     }
 
@@ -198,8 +199,10 @@ final class RabbitMqBridgeTranslator {
     }
 
     private Optional<PolicyScope> policyOf(DeclaredResource resource) {
-        return policies.keySet().stream()
-                .filter(policy -> policy.host.equals(resource.id.host) && policies.get(policy).matches(resource.id.name)
+        return policies.entrySet().stream()
+                .filter(entry -> entry.getValue().matches(resource.id.name))
+                .map(Map.Entry::getKey)
+                .filter(policy -> policy.host.equals(resource.id.host)
                         && (policy.applyTo.equals("all") || resource.kind.endsWith(policy.applyTo)))
                 .max(Comparator.comparingLong(PolicyScope::priority));
     }

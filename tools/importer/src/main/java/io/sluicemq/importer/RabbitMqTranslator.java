@@ -7,9 +7,11 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /** Translates the definitions that RabbitMQ exports, for a whole broker or for one virtual host. */
 final class RabbitMqTranslator {
@@ -67,7 +69,7 @@ final class RabbitMqTranslator {
         return config.virtualHost(node.find("vhost").map(SourceNode::resourceName).orElse(ImportedConfig.DEFAULT_HOST));
     }
 
-    private static Object limit(SourceNode node) {
+    private static @Nullable Object limit(SourceNode node) {
         return node.number() < 0 ? null : (Object) node.number();
     }
 
@@ -125,11 +127,11 @@ final class RabbitMqTranslator {
         permissions.forEach(permission -> expressions.put(permission, source.get(permission).text()));
         OutputNode grant = user.at("permissions").element("virtual-host", host(source));
         for (String permission : permissions) {
-            String regex = expressions.get(permission);
+            String regex = Objects.requireNonNull(expressions.get(permission));
             boolean nothing = regex.isEmpty() || regex.equals("^$");
             grant.option(permission, nothing ? List.of() : List.of("regex:" + re2(regex)), source.get(permission));
         }
-        PermissionPatterns.writeDifferenceFromRabbitMq(expressions.get("write"))
+        PermissionPatterns.writeDifferenceFromRabbitMq(Objects.requireNonNull(expressions.get("write")))
                 .ifPresent(difference -> source.get("write").approximated(difference));
     }
 
@@ -158,7 +160,7 @@ final class RabbitMqTranslator {
             return;
         }
         config.declarations(host(source), "exchanges").append(name, declaration(source)
-                .put("type", source.text("type", null)).put("internal", source.flag("internal", false) ? true : null));
+                .put("type", source.findText("type").orElse(null)).put("internal", source.flag("internal", false) ? true : null));
         links.declared(host(source), name, "exchanges");
     }
 

@@ -7,10 +7,12 @@ final class RejectedSettingException extends RuntimeException {
 
     final transient SourceNode node;
     final ImportNote.Kind kind;
+    final String reason;
 
     RejectedSettingException(SourceNode node, ImportNote.Kind kind, String reason) {
         super(reason, null, false, false);
         this.node = node;
         this.kind = kind;
+        this.reason = reason;
     }
 }

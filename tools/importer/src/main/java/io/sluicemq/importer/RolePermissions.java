@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Converts the role-based authorization of Artemis, HornetQ and ActiveMQ to permissions per user. SluiceMQ's permissions
@@ -44,7 +45,7 @@ final class RolePermissions {
     private final List<AccessRule> rules = new ArrayList<>();
     private final List<SourceNode> logins = new ArrayList<>();
     private boolean unrestricted;
-    private SourceNode unknownRestriction;
+    private @Nullable SourceNode unknownRestriction;
 
     void user(SourceNode source, String name, SourceNode password, Collection<String> roles) {
         logins.add(source);

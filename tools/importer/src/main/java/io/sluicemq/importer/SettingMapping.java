@@ -4,7 +4,9 @@ import io.sluicemq.base.option.OptionType;
 import io.sluicemq.server.config.LimitConfigKeys;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A row of a mapping table: one source setting and the key that it becomes.
@@ -12,16 +14,17 @@ import java.util.function.Function;
  * @param converter returns the key's value, or null if the source value is SluiceMQ's default
  * @param difference reported as an approximation; null if the meaning is the same
  */
-record SettingMapping(String source, String target, Function<SourceNode, Object> converter, String difference) {
+record SettingMapping(
+        String source, String target, Function<SourceNode, @Nullable Object> converter, @Nullable String difference) {
 
     static final String NONE = "none";
 
-    static SettingMapping of(String source, String target, Function<SourceNode, Object> converter) {
+    static SettingMapping of(String source, String target, Function<SourceNode, @Nullable Object> converter) {
         return new SettingMapping(source, target, converter, null);
     }
 
     /** A setting that has the same name in SluiceMQ. */
-    static SettingMapping same(String name, Function<SourceNode, Object> converter) {
+    static SettingMapping same(String name, Function<SourceNode, @Nullable Object> converter) {
         return of(name, name, converter);
     }
 
@@ -43,11 +46,11 @@ record SettingMapping(String source, String target, Function<SourceNode, Object>
 
     /** Converts a size; zero or less means no limit. */
     static Object sizeOrNone(SourceNode node) {
-        return node.bytes() > 0 ? size(node) : NONE;
+        return Objects.requireNonNullElse(size(node), NONE);
     }
 
     /** Converts a size, or returns null if it is zero or less. */
-    static Object size(SourceNode node) {
+    static @Nullable Object size(SourceNode node) {
         long bytes = node.bytes();
         return bytes <= 0 ? null : bytes % 1024 == 0 ? OptionType.SIZE.format(bytes) : (Object) bytes;
     }
@@ -66,12 +69,12 @@ record SettingMapping(String source, String target, Function<SourceNode, Object>
     }
 
     /** Converts a count, or returns null if it is zero or less. */
-    static Object count(SourceNode node) {
+    static @Nullable Object count(SourceNode node) {
         return node.number() > 0 ? (Object) node.number() : null;
     }
 
     /** Converts milliseconds, or returns null if they are negative. */
-    static Object millis(SourceNode node) {
+    static @Nullable Object millis(SourceNode node) {
         return node.number() < 0 ? null : duration(node.number());
     }
 

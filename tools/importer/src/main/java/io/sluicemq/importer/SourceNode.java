@@ -11,12 +11,14 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An XML element or attribute, a URI parameter, a JSON value or a property. Attributes and parameters are children.
@@ -34,17 +36,17 @@ final class SourceNode {
 
     private final String name;
     private final ConfigLocation location;
-    private final SourceNode parent;
+    private final @Nullable SourceNode parent;
     private final List<SourceNode> children = new ArrayList<>();
     private final Set<ImportNote> notes = new LinkedHashSet<>();
     /** The names that translators have looked for, from which misspellings are recognized. */
     private final Set<String> expected = new LinkedHashSet<>();
 
     /** The values of placeholders; null in formats that have none. */
-    private final Map<String, String> properties;
+    private final @Nullable Map<String, String> properties;
 
     /** A string, number or boolean; null if the node has only children. */
-    private Object value;
+    private @Nullable Object value;
 
     private boolean array;
     private boolean selected;
@@ -52,7 +54,7 @@ final class SourceNode {
     /** Whether the notes of this node also account for its descendants. */
     private boolean closed;
 
-    private SourceNode(SourceNode parent, String name, ConfigLocation location, Map<String, String> properties) {
+    private SourceNode(@Nullable SourceNode parent, String name, ConfigLocation location, @Nullable Map<String, String> properties) {
         this.parent = parent;
         this.name = name;
         this.location = location;
@@ -60,13 +62,13 @@ final class SourceNode {
     }
 
     /** Returns the root of a file. {@code properties} is null if the format has no placeholders. */
-    static SourceNode document(String file, Map<String, String> properties) {
+    static SourceNode document(String file, @Nullable Map<String, String> properties) {
         SourceNode root = new SourceNode(null, "", new ConfigLocation(file, 1, 1), properties);
         root.selected = true;
         return root;
     }
 
-    SourceNode add(String childName, ConfigLocation where, Object childValue) {
+    SourceNode add(String childName, ConfigLocation where, @Nullable Object childValue) {
         SourceNode child = new SourceNode(this, childName, where, properties);
         child.value = childValue;
         children.add(child);
@@ -90,7 +92,7 @@ final class SourceNode {
     }
 
     SourceNode parent() {
-        return parent;
+        return Objects.requireNonNull(parent, "the root has no parent");
     }
 
     /** Returns the children without selecting them. */
@@ -162,9 +164,9 @@ final class SourceNode {
             boolean here = e.node.equals(this) || e.kind == Kind.ERROR;
             notes.clear();
             notes.add(here
-                    ? new ImportNote(e.node.location, e.kind, e.node.path(), e.getMessage())
+                    ? new ImportNote(e.node.location, e.kind, e.node.path(), e.reason)
                     : new ImportNote(location, e.kind, path(), "not imported because of " + e.node.name + " on line "
-                            + e.node.location.line() + ": " + e.getMessage()));
+                            + e.node.location.line() + ": " + e.reason));
             closed = true;
         }
     }
@@ -193,8 +195,12 @@ final class SourceNode {
         return text;
     }
 
+    Optional<String> findText(String child) {
+        return find(child).map(SourceNode::text);
+    }
+
     String text(String child, String otherwise) {
-        return find(child).map(SourceNode::text).orElse(otherwise);
+        return findText(child).orElse(otherwise);
     }
 
     /** Reads the name of a virtual host or an address, which cannot be commented out alone. */
@@ -326,9 +332,9 @@ final class SourceNode {
     }
 
     private ImportNote unknown() {
-        String reason = parent.expected.contains(name)
+        String reason = parent().expected.contains(name)
                 ? "has no effect in this position or combination"
-                : SpellingSuggester.suggest(name, parent.expected)
+                : SpellingSuggester.suggest(name, parent().expected)
                         .map(nearest -> "not a known setting; did you mean '" + nearest + "'?")
                         .orElse("SluiceMQ has no equivalent");
         return new ImportNote(location, Kind.UNSUPPORTED, path(), reason);

@@ -27,11 +27,13 @@ import javax.xml.XMLConstants;
 import javax.xml.parsers.ParserConfigurationException;
 import javax.xml.parsers.SAXParser;
 import javax.xml.parsers.SAXParserFactory;
+import org.jspecify.annotations.Nullable;
 import org.xml.sax.Attributes;
 import org.xml.sax.Locator;
 import org.xml.sax.SAXException;
 import org.xml.sax.SAXParseException;
 import org.xml.sax.ext.DefaultHandler2;
+import org.xml.sax.helpers.LocatorImpl;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
@@ -222,7 +224,8 @@ final class SourceParser {
         private final List<String> lines;
         private final Deque<SourceNode> open = new ArrayDeque<>();
         private final Deque<StringBuilder> texts = new ArrayDeque<>();
-        private Locator locator;
+        /** The parser replaces it before the first event. */
+        private Locator locator = new LocatorImpl();
         private boolean rootClosed;
         private boolean hasDoctype;
 
@@ -233,7 +236,7 @@ final class SourceParser {
         }
 
         /** Returns the failure, or null. */
-        Exception parse() {
+        @Nullable Exception parse() {
             try {
                 SAXParserFactory factory = SAXParserFactory.newDefaultInstance();
                 factory.setFeature(XMLConstants.FEATURE_SECURE_PROCESSING, true);

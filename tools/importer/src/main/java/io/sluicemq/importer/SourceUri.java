@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The URI of a listener or another broker. {@link java.net.URI} would reject many that brokers accept.
@@ -13,7 +14,7 @@ import java.util.regex.Pattern;
  * @param user null if absent, like {@code password} and {@code path}
  * @param port -1 if absent
  */
-record SourceUri(String scheme, String user, String password, String host, int port, String path) {
+record SourceUri(String scheme, @Nullable String user, @Nullable String password, String host, int port, @Nullable String path) {
 
     private static final Pattern URI = Pattern.compile("(?s)([\\w+]+):/{0,2}(?:([^:@/?]*)(?::([^@/?]*))?@)?"
             + "(\\[[^]]*]|[^:/?;]*)(?::(\\d{1,5}))?(?:/([^?]*))?(?:[?;](.*))?");
@@ -29,7 +30,7 @@ record SourceUri(String scheme, String user, String password, String host, int p
                 uri.group(4), uri.group(5) == null ? -1 : Integer.parseInt(uri.group(5)), decode(uri.group(6)));
     }
 
-    static void addParameters(SourceNode node, String query) {
+    static void addParameters(SourceNode node, @Nullable String query) {
         for (String parameter : query == null ? List.<String>of() : List.of(query.split("[&;]"))) {
             String[] parts = parameter.strip().split("=", 2);
             if (!parts[0].isEmpty() && !node.has(parts[0])) {
@@ -38,7 +39,7 @@ record SourceUri(String scheme, String user, String password, String host, int p
         }
     }
 
-    private static String decode(String text) {
+    private static @Nullable String decode(@Nullable String text) {
         return text == null
                 ? null
                 : URLDecoder.decode(text.replaceAll("%(?!\\p{XDigit}{2})", "%25").replace("+", "%2B"),

@@ -5,4 +5,7 @@
  * product reads the settings that it knows and fills an {@code ImportedConfig}. Every node that no translator read is
  * reported, so a translator cannot skip a setting silently.
  */
+@NullMarked
 package io.sluicemq.importer;
+
+import org.jspecify.annotations.NullMarked;

@@ -36,6 +36,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Builds address and virtual host limits from the configuration. Rejects keys without effect, policies that can never
@@ -133,7 +134,7 @@ public final class AddressSettingsReader {
         return result;
     }
 
-    private static AddressRule rule(String match, ConfigValues settings, SlowConsumerSettings consumer) {
+    private static AddressRule rule(String match, ConfigValues settings, @Nullable SlowConsumerSettings consumer) {
         AddressRule rule = AddressRule.of(match).withSlowConsumer(consumer);
         for (ConfigEntry entry : settings.section().entries()) {
             if (entry instanceof Option<?> option && option != MATCH && settings.has(option)) {

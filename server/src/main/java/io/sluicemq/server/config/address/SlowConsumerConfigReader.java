@@ -20,6 +20,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Builds slow-consumer rules from the configuration. Rejects rules without a threshold, policies that cannot act, keys
@@ -30,7 +31,7 @@ final class SlowConsumerConfigReader {
     private SlowConsumerConfigReader() {}
 
     /** Reads the rule in {@code parent}, whose key path is {@code path}. Returns null if absent or invalid. */
-    static SlowConsumerSettings read(ConfigValues parent, String path, List<ConfigProblem> problems) {
+    static @Nullable SlowConsumerSettings read(ConfigValues parent, String path, List<ConfigProblem> problems) {
         if (!parent.has(AddressConfigKeys.SLOW_CONSUMER)) {
             return null;
         }
@@ -91,7 +92,7 @@ final class SlowConsumerConfigReader {
     }
 
     /** Describes the conflict between a slow-consumer policy and an address-full policy, if any. */
-    static Optional<String> conflict(SlowConsumerSettings rule, AddressLimits limits) {
+    static Optional<String> conflict(@Nullable SlowConsumerSettings rule, AddressLimits limits) {
         if (rule == null) {
             return Optional.empty();
         }

@@ -12,6 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Declares the {@code declarations} options. */
 public final class DeclarationConfigKeys {
@@ -45,7 +46,7 @@ public final class DeclarationConfigKeys {
     static final Option<Boolean> INTERNAL =
             Option.of("internal", OptionType.BOOLEAN, "Accept messages only from other exchanges.").defaultsTo(false);
 
-    static final Option<Map<String, Object>> ARGUMENTS = Option.of(
+    static final Option<Map<String, @Nullable Object>> ARGUMENTS = Option.of(
             "arguments", ArgumentTables.TYPE, "Arguments, as in an AMQP 0-9-1 declaration.").example("{}");
 
     static final Option<String> FILTER = Option.of(
@@ -94,7 +95,7 @@ public final class DeclarationConfigKeys {
             "priority", OptionType.INT, "Of the matching policies, only the one with the highest priority applies.")
             .defaultsTo(0);
 
-    static final Option<Map<String, Object>> DEFINITION = Option.of(
+    static final Option<Map<String, @Nullable Object>> DEFINITION = Option.of(
             "definition", ArgumentTables.TYPE, "Values by policy key.").required().example("{max-length: 1000}");
 
     static final ConfigSectionList EXCHANGES =

@@ -55,6 +55,8 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** Validates one entry of {@code declarations}, and translates its addresses to queues and bindings. */
 public final class DeclarationReader {
@@ -72,7 +74,8 @@ public final class DeclarationReader {
         this.problems = problems;
     }
 
-    public static List<DeclaredTopology> read(ConfigValues root, List<String> virtualHosts, List<ConfigProblem> problems) {
+    public static List<DeclaredTopology> read(
+            ConfigValues root, List<String> virtualHosts, List<ConfigProblem> problems) {
         List<DeclaredTopology> all = new ArrayList<>();
         for (ConfigValues entry : complete(root, DECLARATIONS)) {
             DeclarationReader reader = new DeclarationReader(entry.get(VIRTUAL_HOST), problems);
@@ -107,7 +110,7 @@ public final class DeclarationReader {
         try {
             PolicyMapper.checkLimits(host, policies);
         } catch (IllegalArgumentException e) {
-            report(entry.location(), e.getMessage());
+            report(entry.location(), Objects.requireNonNull(e.getMessage()));
         }
         TopologyDeclarations resources =
                 new TopologyDeclarations(host, exchanges, List.copyOf(queues.values()), bindings);
@@ -123,13 +126,13 @@ public final class DeclarationReader {
     }
 
     private void queue(ConfigValues item) {
-        Map<String, Object> arguments = new HashMap<>(arguments(item));
+        Map<String, @Nullable Object> arguments = new HashMap<>(arguments(item));
         item.find(FILTER).ifPresent(filter -> put(item, arguments, "x-filter", filter));
         item.find(MAX_PRIORITY).ifPresent(priority -> put(item, arguments, "x-max-priority", priority));
         add(item, new QueueSpec(item.get(QUEUE_NAME), item.get(DURABLE), false, item.get(AUTO_DELETE), arguments));
     }
 
-    private void put(ConfigValues item, Map<String, Object> arguments, String name, Object value) {
+    private void put(ConfigValues item, Map<String, @Nullable Object> arguments, String name, Object value) {
         if (arguments.put(name, value) != null) {
             report(item.location(ARGUMENTS), name + " is set twice, as a key and as an argument");
         }
@@ -150,8 +153,8 @@ public final class DeclarationReader {
         String name = item.get(ADDRESS_QUEUE_NAME);
         boolean anycast = item.get(ROUTING_TYPE).equals("anycast");
         boolean standalone = anycast && name.equals(topic);
-        Map<String, Object> arguments =
-                new SubscriptionInfo(standalone ? null : topic, null, null, null, false).arguments();
+        Map<String, @Nullable Object> arguments =
+                new HashMap<>(new SubscriptionInfo(standalone ? null : topic, null, null, null, false).arguments());
         arguments.putAll(arguments(item));
         item.find(FILTER).ifPresent(filter -> put(item, arguments, "x-filter", filter));
         if (anycast && !standalone) {
@@ -171,7 +174,7 @@ public final class DeclarationReader {
         }
         String name = SubscriptionQueueName.durable(clientId, item.get(SUBSCRIPTION_NAME));
         SubscriptionInfo info = new SubscriptionInfo(topic, null, item.find(FILTER).orElse(null), null, shared);
-        add(item, new QueueSpec(name, true, false, false, info.arguments()));
+        add(item, new QueueSpec(name, true, false, false, new HashMap<>(info.arguments())));
         subscribe(item, topic, name);
     }
 
@@ -192,7 +195,7 @@ public final class DeclarationReader {
         try {
             policies.add(PolicyMapper.map(policy).source());
         } catch (IllegalArgumentException e) {
-            report(item.location(), e.getMessage());
+            report(item.location(), Objects.requireNonNull(e.getMessage()));
         }
     }
 
@@ -201,12 +204,12 @@ public final class DeclarationReader {
         if (first == null) {
             located(item, queue);
         } else if (!item.section().equals(QUEUES.item())) { // the YAML reader reports duplicates within a list
-            report(item.location(),
-                    "queue '" + queue.name() + "' is declared twice, first on line " + locations.get(first).line());
+            int line = Objects.requireNonNull(locations.get(first)).line();
+            report(item.location(), "queue '" + queue.name() + "' is declared twice, first on line " + line);
         }
     }
 
-    private static Map<String, Object> arguments(ConfigValues item) {
+    private static Map<String, @Nullable Object> arguments(ConfigValues item) {
         return item.find(ARGUMENTS).orElse(Map.of());
     }
 

@@ -7,6 +7,7 @@ import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.management.http.route.ApiException;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
 /**
  * One virtual host's entry in {@code declarations}.
@@ -17,7 +18,8 @@ public record DeclaredTopology(TopologyDeclarations resources, List<PolicyDefini
         Map<Object, ConfigLocation> locations) {
 
     public ConfigProblem problem(TopologyDeclarations.Rejection rejection) {
-        return ConfigProblem.of(locations.get(rejection.spec()), DeclarationConfigKeys.DECLARATIONS.key(),
+        ConfigLocation location = Objects.requireNonNull(locations.get(rejection.spec()));
+        return ConfigProblem.of(location, DeclarationConfigKeys.DECLARATIONS.key(),
                 ApiException.describe(rejection.error()));
     }
 }

@@ -3,6 +3,7 @@ package io.sluicemq.server.config.declaration;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.selector.InvalidSelectorException;
 import io.sluicemq.selector.SelectorCompiler;
+import org.jspecify.annotations.Nullable;
 
 /** Compiles selectors for the broker, the protocols and the configuration. */
 public final class SelectorFilters {
@@ -10,7 +11,7 @@ public final class SelectorFilters {
     private SelectorFilters() {}
 
     /** Returns null if every message matches; throws {@link IllegalArgumentException} if the selector is invalid. */
-    public static MessageFilter parse(String text) {
+    public static @Nullable MessageFilter parse(String text) {
         try {
             return SelectorCompiler.parse(text);
         } catch (InvalidSelectorException e) {

@@ -9,6 +9,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.api.lowlevel.Compose;
 import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
@@ -26,7 +27,7 @@ public final class ArgumentTables {
 
     private static final String EXPECTED = "a map of names to text, numbers, booleans, lists or maps";
 
-    public static final OptionType<Map<String, Object>> TYPE =
+    public static final OptionType<Map<String, @Nullable Object>> TYPE =
             OptionType.table(EXPECTED, ArgumentTables::parse, table -> JsonMapper.shared().writeValueAsString(table));
 
     /** YAML aliases can nest endlessly and multiply a table's size. */
@@ -39,7 +40,7 @@ public final class ArgumentTables {
 
     private ArgumentTables() {}
 
-    private static Map<String, Object> parse(String text) throws InvalidOptionValueException {
+    private static Map<String, @Nullable Object> parse(String text) throws InvalidOptionValueException {
         try {
             return read(new Compose(LoadSettings.builder().setSchema(new CoreSchema()).build()).composeString(text)
                     .orElse(null));
@@ -48,15 +49,15 @@ public final class ArgumentTables {
         }
     }
 
-    static Map<String, Object> read(Node node) throws InvalidOptionValueException {
+    static Map<String, @Nullable Object> read(@Nullable Node node) throws InvalidOptionValueException {
         if (node instanceof MappingNode mapping) {
             return new ArgumentTables().map(mapping, 0);
         }
         throw new InvalidOptionValueException(EXPECTED);
     }
 
-    private Map<String, Object> map(MappingNode mapping, int depth) throws InvalidOptionValueException {
-        Map<String, Object> map = new LinkedHashMap<>();
+    private Map<String, @Nullable Object> map(MappingNode mapping, int depth) throws InvalidOptionValueException {
+        Map<String, @Nullable Object> map = new LinkedHashMap<>();
         for (NodeTuple entry : mapping.getValue()) {
             if (!(entry.getKeyNode() instanceof ScalarNode key) || map.containsKey(key.getValue())
                     || key.getValue().getBytes(StandardCharsets.UTF_8).length > NameOptionType.MAX_NAME_BYTES) {
@@ -67,13 +68,13 @@ public final class ArgumentTables {
         return map;
     }
 
-    private Object value(Node node, int depth) throws InvalidOptionValueException {
+    private @Nullable Object value(Node node, int depth) throws InvalidOptionValueException {
         if (depth > MAX_DEPTH || ++values > MAX_VALUES) {
             throw new InvalidOptionValueException("at most " + MAX_VALUES + " values in " + MAX_DEPTH + " levels");
         } else if (node instanceof MappingNode mapping) {
             return map(mapping, depth);
         } else if (node instanceof SequenceNode sequence) {
-            List<Object> list = new ArrayList<>();
+            List<@Nullable Object> list = new ArrayList<>();
             for (Node each : sequence.getValue()) {
                 list.add(value(each, depth + 1));
             }

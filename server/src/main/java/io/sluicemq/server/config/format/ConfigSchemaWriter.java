@@ -7,6 +7,7 @@ import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.SerializationFeature;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
@@ -66,7 +67,7 @@ public final class ConfigSchemaWriter {
         schema.put("additionalProperties", false);
     }
 
-    private static void types(ObjectNode schema, String type, String other) {
+    private static void types(ObjectNode schema, String type, @Nullable String other) {
         if (other == null) {
             schema.put("type", type);
         } else {

@@ -20,7 +20,9 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.api.lowlevel.Compose;
 import org.snakeyaml.engine.v2.exceptions.Mark;
@@ -158,7 +160,7 @@ public final class YamlConfigReader {
     }
 
     /** Returns null for a non-scalar or duplicate key. */
-    private String readKey(Node node, String prefix, Map<String, ConfigLocation> seen) {
+    private @Nullable String readKey(Node node, String prefix, Map<String, ConfigLocation> seen) {
         if (!(node instanceof ScalarNode scalar)) {
             problems.add(ConfigProblem.wrongShape(location(node), prefix.isEmpty() ? "a key" : "a key in " + prefix,
                     describe(node),
@@ -207,7 +209,7 @@ public final class YamlConfigReader {
 
     /** Returns the valid elements only. */
     private List<Object> readElements(SequenceNode sequence, String path, Option<?> option) {
-        OptionType<?> type = option.type().element();
+        OptionType<?> type = Objects.requireNonNull(option.type().element());
         List<Object> elements = new ArrayList<>();
         for (Node node : sequence.getValue()) {
             if (!(node instanceof ScalarNode scalar) || isNull(node)) {
@@ -331,7 +333,7 @@ public final class YamlConfigReader {
     }
 
     /** Omits the name of an undefined alias, which may be an unquoted password. */
-    private static String oneLine(String text) {
+    private static String oneLine(@Nullable String text) {
         return text == null
                 ? "unexpected end of input"
                 : text.replaceAll("\\s+", " ").replaceFirst("(undefined alias) .*", "$1").strip();

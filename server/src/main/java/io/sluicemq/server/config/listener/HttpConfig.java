@@ -10,11 +10,12 @@ import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** The values of {@link HttpConfigKeys#HTTP}. Sizes are in bytes; {@code tls} is null for plain HTTP. */
 public record HttpConfig(
         boolean enabled, HostPort address, int maxConnections, int maxRequestSize, Duration requestTimeout,
-        MetricsOptions metrics, TlsConfig tls) {
+        MetricsOptions metrics, @Nullable TlsConfig tls) {
 
     public String scheme() {
         return tls == null ? "http" : "https";
@@ -52,7 +53,7 @@ public record HttpConfig(
     }
 
     /** Returns null if a required key is missing, which has already been reported. */
-    private static TlsConfig tls(ConfigValues section) {
+    private static @Nullable TlsConfig tls(ConfigValues section) {
         Optional<Path> certificate = section.find(ListenerConfigKeys.TLS_CERTIFICATE);
         Optional<Path> key = section.find(ListenerConfigKeys.TLS_KEY);
         return certificate.isPresent() && key.isPresent()

@@ -3,9 +3,10 @@ package io.sluicemq.server.config.listener;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.transport.TlsServerContext;
 import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 
 /** The values of {@link ListenerConfigKeys#LISTENER_TLS}; {@code clientCa} is null exactly if client-auth is none. */
-public record TlsConfig(Path certificate, Path key, Path clientCa, TlsServerContext.ClientAuth clientAuth,
+public record TlsConfig(Path certificate, Path key, @Nullable Path clientCa, TlsServerContext.ClientAuth clientAuth,
         TlsServerContext.Version minVersion) {
 
     public static TlsServerContext.Version minVersion(ConfigValues section) {

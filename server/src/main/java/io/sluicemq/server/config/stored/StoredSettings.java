@@ -120,7 +120,7 @@ public record StoredSettings(
                 Optional<JsonNode> now = configured(next, list, name, key);
                 if (now.isPresent() && !now.equals(configured(configuration, list, name, key))) {
                     String value = values.remove(key);
-                    if (!value.equals(now.get().asString(""))) {
+                    if (!now.get().asString("").equals(value)) {
                         lost.add(key + "=" + value);
                     }
                 }

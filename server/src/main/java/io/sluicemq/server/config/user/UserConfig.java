@@ -9,8 +9,10 @@ import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.security.User;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A user defined in the configuration.
@@ -20,19 +22,21 @@ import java.util.Set;
  * @param hash replaces the password if that is configured as a hash, or only on other cluster nodes; otherwise null
  */
 public record UserConfig(
-        String name, String password, Set<String> virtualHosts, boolean loopbackOnly, Optional<AdminRole> role,
-        Map<String, PermissionGrant> permissions, UserLimits limits, boolean link, HashedPassword hash) {
-    public UserConfig(String name, String password, Set<String> virtualHosts, boolean loopbackOnly,
-            Optional<AdminRole> role, Map<String, PermissionGrant> permissions, UserLimits limits, boolean link) {
+        String name, @Nullable String password, @Nullable Set<String> virtualHosts, boolean loopbackOnly,
+        Optional<AdminRole> role, @Nullable Map<String, PermissionGrant> permissions, UserLimits limits, boolean link,
+        @Nullable HashedPassword hash) {
+    public UserConfig(String name, String password, @Nullable Set<String> virtualHosts, boolean loopbackOnly,
+            Optional<AdminRole> role, @Nullable Map<String, PermissionGrant> permissions, UserLimits limits,
+            boolean link) {
         this(name, password, virtualHosts, loopbackOnly, role, permissions, limits, link, null);
     }
 
     /** Creates a user with all permissions. */
-    public UserConfig(String name, String password, Set<String> virtualHosts, boolean loopbackOnly) {
+    public UserConfig(String name, String password, @Nullable Set<String> virtualHosts, boolean loopbackOnly) {
         this(name, password, virtualHosts, loopbackOnly, Optional.empty(), null, UserLimits.NONE, false);
     }
 
-    public UserConfig withPassword(String text, HashedPassword hashed) {
+    public UserConfig withPassword(@Nullable String text, @Nullable HashedPassword hashed) {
         return new UserConfig(name, text, virtualHosts, loopbackOnly, role, permissions, limits, link, hashed);
     }
 
@@ -51,7 +55,7 @@ public record UserConfig(
     public User toUser() {
         UserAccess access = access().withLink(link).withMonitor(role.isPresent());
         User user = hash == null
-                ? new User(name, password, loopbackOnly, access)
+                ? new User(name, Objects.requireNonNull(password), loopbackOnly, access)
                 : User.stored(name, hash, loopbackOnly, access);
         return user.withLimits(limits);
     }
