@@ -49,7 +49,8 @@ public final class ListResourcesCommand implements Callable<Integer> {
             Stream.of(BrokerEvent.Kind.values()).map(kind -> kind.name().toLowerCase(Locale.ROOT)).toList();
     private static final String EXPECTED = "expected one of ";
 
-    private static final Map<String, String> SORT_ALIASES = Map.of(
+    /** The short names of the sort keys of queues, which {@code top} also accepts. */
+    static final Map<String, String> SORT_ALIASES = Map.of(
             "depth", "messages",
             "bytes", "message_bytes",
             "age", "oldest_message_age_ms",

@@ -28,13 +28,6 @@ final class TopCommandView {
     private static final String IN_RATE = "recv_rate";
     private static final String OUT_RATE = "send_rate";
 
-    private static final Map<String, String> QUEUE_COLUMNS = Map.of(
-            "in", "message_stats.publish_details.rate",
-            "out", "message_stats.deliver_get_details.rate",
-            "depth", "messages",
-            "bytes", "message_bytes",
-            "age", "oldest_message_age_ms",
-            "waiting", "waiting_producers");
     private static final Map<String, String> CONNECTION_COLUMNS = Map.of("in", IN_RATE, "out", OUT_RATE);
 
     private final boolean ofQueues;
@@ -54,7 +47,8 @@ final class TopCommandView {
 
     /** Returns null for an unknown sort key. */
     static TopCommandView queues(String by) {
-        return QUEUE_COLUMNS.containsKey(by) ? new TopCommandView(true, by, QUEUE_COLUMNS.get(by)) : null;
+        String column = ListResourcesCommand.SORT_ALIASES.get(by);
+        return column == null ? null : new TopCommandView(true, by, column);
     }
 
     /** Returns null for an unknown sort key. */
