@@ -72,7 +72,12 @@ public record AddressView(
      */
     public record ConsumerUsage(
             String connection, String tag, long unsettledMessages, double settledPerSecond, long slowMillis,
-            @Nullable ConsumerLag lag) {}
+            @Nullable ConsumerLag lag) {
+
+        public boolean isSlow() {
+            return slowMillis >= 0;
+        }
+    }
 
     /**
      * A consumer's backlog of pending and unsettled messages.

@@ -13,6 +13,7 @@ import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.CommonJsonFields;
 import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
 import java.util.List;
 import java.util.Map;
@@ -189,7 +190,7 @@ public final class BrokerHttpRoutes {
                 .put("used_bytes", view.usedBytes())
                 .put("used_messages", view.usedMessages());
         json.set("message_stats", CommonJsonFields.stats(view.rates()));
-        json.set("limits", CommonJsonFields.limits(view.limits()));
+        json.set("limits", RecordJson.write(view.limits()));
         json.setAll(json(server.virtualHostMetadata(view.name())))
                 .put("tracing", false)
                 .put("protected_from_deletion", false)

@@ -18,6 +18,7 @@ import io.sluicemq.management.http.route.ColumnSelection;
 import io.sluicemq.management.http.route.CommonJsonFields;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
+import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -96,14 +97,14 @@ public final class FlowControlHttpRoutes {
         List<AddressView> all = snapshots.addresses(call).stream()
                 .filter(each -> call.login().user().canAccess(each.virtualHost()))
                 .toList();
-        return listing.page(call, all).toResponse(AddressReport::toJson, ColumnSelection.of(call));
+        return listing.page(call, all).toResponse(RecordJson::write, ColumnSelection.of(call));
     }
 
     private ApiResponse ofHost(ApiRequest call) {
         String host = requireHost(call);
         List<AddressView> all =
                 snapshots.addresses(call).stream().filter(each -> each.virtualHost().equals(host)).toList();
-        return listing.page(call, all).toResponse(AddressReport::toJson, ColumnSelection.of(call));
+        return listing.page(call, all).toResponse(RecordJson::write, ColumnSelection.of(call));
     }
 
     private String requireHost(ApiRequest call) {
@@ -121,7 +122,7 @@ public final class FlowControlHttpRoutes {
             throw ApiException.notFound("no address '" + call.path("name") + "' in vhost '" + host + "'");
         }
         ArrayNode all = ApiJson.array();
-        found.forEach(each -> all.add(AddressReport.toJson(each)));
+        found.forEach(each -> all.add(RecordJson.write(each)));
         return ApiResponse.of(all);
     }
 
@@ -133,7 +134,7 @@ public final class FlowControlHttpRoutes {
                     .ifPresent(reason -> report.put("cluster", reason));
             return ApiResponse.of(report);
         } catch (ClusterUnavailableException e) {
-            ObjectNode report = new AddressReport(List.of(), 0, null, List.of()).toJson();
+            ObjectNode report = new AddressReport(List.of(), 0, null).toJson();
             report.putArray("links");
             return ApiResponse.of(report.put("cluster", e.getMessage()));
         }
@@ -163,9 +164,10 @@ public final class FlowControlHttpRoutes {
                         .thenComparing(AddressView::address))
                 .limit(ListPaginator.MAX_UNPAGED)
                 .toList();
-        ResourceAlarmView alarm = call.await(alarmFuture).orElse(null);
-        ObjectNode report =
-                new AddressReport(visible, omitted, alarm, alarm == null ? List.of() : visibleHolders(call)).toJson();
+        AddressReport.Alarm alarm = call.await(alarmFuture)
+                .map(active -> AddressReport.Alarm.of(active, visibleHolders(call)))
+                .orElse(null);
+        ObjectNode report = new AddressReport(visible, omitted, alarm).toJson();
         links.explain(call, visible, report);
         return report;
     }

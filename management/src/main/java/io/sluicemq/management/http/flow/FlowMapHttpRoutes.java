@@ -21,6 +21,7 @@ import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.CommonJsonFields;
 import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache.QueueSummary;
 import java.util.ArrayList;
@@ -121,7 +122,7 @@ public final class FlowMapHttpRoutes {
         blocked.stream()
                 .filter(each -> name == null || isShown(each, queues, exchanges.keySet()))
                 .limit(MAX_QUEUES)
-                .forEach(each -> addresses.add(AddressReport.toJson(each)));
+                .forEach(each -> addresses.add(RecordJson.write(each)));
         call.await(broker.resourceAlarm()).ifPresentOrElse(
                 found -> json.putObject("resource_alarm")
                         .put("reason", found.reason())
@@ -326,7 +327,7 @@ public final class FlowMapHttpRoutes {
                 .put("used_messages", queue.usedMessages())
                 .put("waiting_producers", queue.blockedProducers());
         json.set("arguments", ApiJson.map(queue.descriptor().spec().arguments()));
-        json.set("limits", CommonJsonFields.limits(queue.limits()));
+        json.set("limits", RecordJson.write(queue.limits()));
         json.set("message_stats", CommonJsonFields.stats(queue.rates()));
         return json;
     }
@@ -340,7 +341,7 @@ public final class FlowMapHttpRoutes {
             json.putNull("limits");
             return json.put("used_bytes", 0).put("used_messages", 0).put("waiting_producers", 0);
         }
-        json.set("limits", CommonJsonFields.limits(address.limits()));
+        json.set("limits", RecordJson.write(address.limits()));
         return json.put("used_bytes", address.usedBytes())
                 .put("used_messages", address.usedMessages())
                 .put("waiting_producers", address.blockedProducers().size());

@@ -20,6 +20,7 @@ import io.sluicemq.management.http.route.ColumnSelection;
 import io.sluicemq.management.http.route.CommonJsonFields;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
+import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache.SortEntry;
 import java.util.Comparator;
@@ -228,7 +229,7 @@ public final class QueueHttpRoutes {
                 .put("waiting_producers", queue.blockedProducers());
         ObjectNode removed = json.put("enqueued_messages", queue.enqueuedMessages()).putObject("removed_messages");
         queue.removedMessages().forEach((reason, count) -> removed.put(reason.label(), count));
-        json.set("limits", CommonJsonFields.limits(queue.limits()));
+        json.set("limits", RecordJson.write(queue.limits()));
         json.set("message_stats", CommonJsonFields.stats(queue.rates()));
         return json;
     }

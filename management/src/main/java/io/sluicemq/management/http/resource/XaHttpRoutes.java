@@ -16,11 +16,11 @@ import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.ColumnSelection;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
+import io.sluicemq.management.http.route.RecordJson;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
-import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes that list XA branches and complete them heuristically. */
 public final class XaHttpRoutes {
@@ -51,20 +51,7 @@ public final class XaHttpRoutes {
     private ApiResponse list(ApiRequest call, List<String> hosts) {
         List<XaBranchView> all = new ArrayList<>();
         hosts.forEach(host -> all.addAll(call.await(broker.xaBranches(host))));
-        return listing.page(call, all).toResponse(XaHttpRoutes::toJson, ColumnSelection.of(call));
-    }
-
-    private static ObjectNode toJson(XaBranchView branch) {
-        ObjectNode json = ApiJson.object()
-                .put("xid", branch.xid().toString())
-                .put("vhost", branch.virtualHost())
-                .put("user", branch.user())
-                .put("state", branch.state())
-                .put("age_ms", branch.ageMillis())
-                .put("sends", branch.sends())
-                .put("acknowledgements", branch.acknowledgements());
-        branch.queues().forEach(json.putArray("queues")::add);
-        return json;
+        return listing.page(call, all).toResponse(RecordJson::write, ColumnSelection.of(call));
     }
 
     private HttpRoute action(Action action, String summary, String verb) {

@@ -1,6 +1,5 @@
 package io.sluicemq.management.http.route;
 
-import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.MessageRates;
 import java.util.Locale;
 import tools.jackson.databind.node.ObjectNode;
@@ -27,23 +26,6 @@ public final class CommonJsonFields {
     /** Rounds to one decimal place. */
     public static double rounded(double rate) {
         return Math.round(rate * 10) / 10.0;
-    }
-
-    public static ObjectNode limits(LimitsView limits) {
-        ObjectNode json = ApiJson.object().put("policy", limits.policy());
-        limit(json, "max_size_bytes", limits.maxBytes());
-        limit(json, "max_messages", limits.maxMessages());
-        limit(json, "page_limit_bytes", limits.pageLimitBytes());
-        return json;
-    }
-
-    /** Writes a negative (unset) value as null. */
-    public static void limit(ObjectNode json, String name, long value) {
-        if (value < 0) {
-            json.putNull(name);
-        } else {
-            json.put(name, value);
-        }
     }
 
     public static String lowerCase(Enum<?> value) {

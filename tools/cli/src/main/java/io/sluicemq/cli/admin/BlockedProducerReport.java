@@ -7,7 +7,6 @@ import io.sluicemq.api.admin.AddressView.ConsumerUsage;
 import io.sluicemq.api.admin.AddressView.QueueUsage;
 import io.sluicemq.api.admin.AddressView.SlowConsumerRule;
 import io.sluicemq.api.admin.LimitsView;
-import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
 import io.sluicemq.management.http.flow.AddressReport;
@@ -28,11 +27,11 @@ final class BlockedProducerReport {
     /** @param subject the requested address or connection; null for all */
     static List<String> lines(AddressReport report, String subject) {
         BlockedProducerReport text = new BlockedProducerReport();
-        ResourceAlarmView alarm = report.alarm();
+        AddressReport.Alarm alarm = report.resourceAlarm();
         if (alarm != null) {
             text.lines.add("Resource alarm: " + alarm.blocked() + " blocked for "
                     + UnitFormat.millis(alarm.sinceMillis()) + ": " + alarm.reason());
-            report.holders().forEach(holder -> text.lines.add("  held by " + holder.description()));
+            alarm.holders().forEach(holder -> text.lines.add("  held by " + holder.description()));
         }
         if (report.addresses().isEmpty()) {
             text.lines.add(subject == null
@@ -59,8 +58,8 @@ final class BlockedProducerReport {
      */
     static String blockedReason(AddressReport report, String virtualHost, String address) {
         // An alarm blocks only some producers, so an address that is known to block takes precedence.
-        if (report.alarm() != null && report.alarm().blocksAllProducers()) {
-            return report.alarm().reason();
+        if (report.resourceAlarm() != null && report.resourceAlarm().blocksAllProducers()) {
+            return report.resourceAlarm().reason();
         }
         return report.addresses().stream()
                 .filter(state -> state.kind().equals("virtual host")
@@ -71,7 +70,7 @@ final class BlockedProducerReport {
                 .findFirst()
                 .map(state -> state.kind() + " " + state.address() + " is full: " + usageAtLimit(state) + ", policy "
                         + state.limits().policy())
-                .orElse(report.alarm() == null ? "" : report.alarm().reason());
+                .orElse(report.resourceAlarm() == null ? "" : report.resourceAlarm().reason());
     }
 
     private static String usageAtLimit(AddressView state) {
@@ -206,9 +205,9 @@ final class BlockedProducerReport {
                     + (lag.perSecond() < 0 ? "?" : String.format(Locale.ROOT, "%.1f", lag.perSecond()))
                     + ", minimum " + rule.minPerSecond() + " per second");
         }
-        return String.join(", ", parts) + (consumer.slowMillis() < 0
-                ? ": not slow"
-                : ": slow for " + UnitFormat.millis(consumer.slowMillis()) + " (policy " + rule.policy() + ")");
+        return String.join(", ", parts) + (consumer.isSlow()
+                ? ": slow for " + UnitFormat.millis(consumer.slowMillis()) + " (policy " + rule.policy() + ")"
+                : ": not slow");
     }
 
     private void omitted(int count, String label) {

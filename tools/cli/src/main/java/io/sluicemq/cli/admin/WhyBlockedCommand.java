@@ -94,7 +94,7 @@ public final class WhyBlockedCommand implements Callable<Integer> {
     private List<String> lines(JsonNode response) {
         AddressReport report = AddressReport.fromJson(response);
         List<String> links = BridgeReport.lines(response);
-        if (subject != null && !links.isEmpty() && report.addresses().isEmpty() && report.alarm() == null
+        if (subject != null && !links.isEmpty() && report.addresses().isEmpty() && report.resourceAlarm() == null
                 && !response.has("cluster")) {
             return links;
         }
@@ -103,7 +103,7 @@ public final class WhyBlockedCommand implements Callable<Integer> {
             lines.add("Producers are blocked by the cluster: "
                     + TerminalEscaper.escape(response.path("cluster").asString()));
         }
-        if (lines.isEmpty() || !report.addresses().isEmpty() || report.alarm() != null) {
+        if (lines.isEmpty() || !report.addresses().isEmpty() || report.resourceAlarm() != null) {
             lines.addAll(BlockedProducerReport.lines(report, subject));
         }
         if (!links.isEmpty()) {

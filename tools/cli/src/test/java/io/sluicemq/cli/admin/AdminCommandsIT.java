@@ -130,7 +130,7 @@ class AdminCommandsIT {
     void shouldNameTheLargestHolders() {
         var alarm = new ResourceAlarmView("no memory", 4_230, "producers of the largest holders", true, false);
         var holder = new ResourceHolderView("/", 1 << 20, "queue 'q'");
-        response = ApiResponse.of(new AddressReport(List.of(), 0, alarm, List.of(holder)).toJson());
+        response = ApiResponse.of(new AddressReport(List.of(), 0, AddressReport.Alarm.of(alarm, List.of(holder))).toJson());
 
         assertThat(run(new WhyBlockedCommand())).isZero();
 
@@ -141,7 +141,7 @@ class AdminCommandsIT {
     @Test
     void shouldReportResourceAlarm() {
         var alarm = new ResourceAlarmView("messages take more memory than the budget of 19 MiB", 4_230);
-        response = ApiResponse.of(new AddressReport(List.of(), 0, alarm).toJson());
+        response = ApiResponse.of(new AddressReport(List.of(), 0, AddressReport.Alarm.of(alarm, List.of())).toJson());
 
         assertThat(run(new WhyBlockedCommand())).isZero();
         assertThat(run(new WhyBlockedCommand(), "orders")).isZero();
