@@ -265,7 +265,7 @@ class HttpAdminActionsIT {
 
         assertThat(http.delete("/api/queues/%2F/q/contents").status()).isEqualTo(204);
         assertThat(channel.messageCount("q")).isZero();
-        assertThat(http.get("/api/events?kind=act").json().get(0).path("text").asString())
+        assertThat(http.get("/api/events?kind=admin_action").json().get(0).path("text").asString())
                 .startsWith("guest (127.0.0.1:").endsWith("purged the queue");
     }
 

@@ -608,7 +608,7 @@ class ConsoleTest {
         click("Delete…");
         submit();
         awaitText("Deleted dead.");
-        go("events?kind=act");
+        go("events?kind=admin_action");
         awaitText("deleted the queue: dead");
         Channel another = busy.createChannel();
         assertThatThrownBy(() -> another.queueDeclarePassive("dead")).isInstanceOf(IOException.class);
