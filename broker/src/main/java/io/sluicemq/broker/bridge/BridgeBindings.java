@@ -1,5 +1,7 @@
 package io.sluicemq.broker.bridge;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.AddressOperations;
@@ -13,6 +15,7 @@ import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Converts between a peer's interests and the bindings of its link queue. */
 final class BridgeBindings {
@@ -24,13 +27,13 @@ final class BridgeBindings {
 
     static Binding toBinding(String queue, BridgeInterest interest) {
         String via = String.join("\n", interest.via());
-        Map<String, Object> arguments =
+        Map<String, @Nullable Object> arguments =
                 interest.durable() ? Map.of(VIA, via) : Map.of(VIA, via, TopologyWriter.TRANSIENT_BINDING, true);
         return Binding.toQueue(interest.exchange(), queue, interest.key(), RoutingArguments.of(arguments));
     }
 
     /** Returns the interest that any binding expresses, or null for a binding of a static bridge. */
-    static BridgeInterest toInterest(RoutingTable<QueueProxy> table, Binding binding) {
+    static @Nullable BridgeInterest toInterest(RoutingTable<QueueProxy> table, Binding binding) {
         List<String> via = List.of();
         if (binding.destination().startsWith(BridgeQueueSpec.PREFIX)) {
             if (!(binding.arguments().asMap().get(VIA) instanceof CharSequence nodes)) {
@@ -51,17 +54,18 @@ final class BridgeBindings {
     }
 
     /** Returns the key that covers a subscriber's key within the pattern, or null if they have no topic in common. */
-    static String narrow(BridgeQueueSpec spec, String key) {
+    static @Nullable String narrow(BridgeQueueSpec spec, String key) {
         if (!WildcardPattern.hasWildcardCharacter(key)) {
             return spec.topics().test(key) ? key : null;
         }
-        if (spec.topics().test(key) && (!key.contains("#") || spec.pattern().endsWith("#"))) {
+        String pattern = requireNonNull(spec.pattern());
+        if (spec.topics().test(key) && (!key.contains("#") || pattern.endsWith("#"))) {
             return key;
         }
         boolean disjoint = WildcardPattern.validate(key).isEmpty()
-                && WildcardPattern.validate(spec.pattern()).isEmpty()
-                && !WildcardPattern.of(key).overlaps(WildcardPattern.of(spec.pattern()));
-        return disjoint ? null : spec.pattern();
+                && WildcardPattern.validate(pattern).isEmpty()
+                && !WildcardPattern.of(key).overlaps(WildcardPattern.of(pattern));
+        return disjoint ? null : pattern;
     }
 
     static TopologyOperations.BindingSpec toSpec(Binding binding) {

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.bridge;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.bridge.BridgeConsumerHandle;
@@ -13,6 +15,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.bridge.BridgeConsumer;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** A link consumer's handle on the session's loop; forwards each call to the queue's loop. */
 @LoopOwned
@@ -26,7 +29,7 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
     private final BridgeConsumerTarget target;
 
     /** Accessed only on the queue's loop; null if the queue was deleted before it opened. */
-    private BridgeConsumer consumer;
+    private @Nullable BridgeConsumer consumer;
 
     BridgeConsumerProxy(SessionBridgeOperations links, QueueProxy proxy, BridgeConsumerSpec spec, BridgeConsumerTarget target) {
         this.links = links;
@@ -50,8 +53,8 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
                 return;
             }
             consumer = queue.links().open(spec, client);
-            response.complete(queue.loop(), queue.consumers().subscribe(consumer.consumer()), this);
-            queue.consumers().startDeliveries(consumer.consumer());
+            response.complete(queue.loop(), queue.consumers().subscribe(opened().consumer()), this);
+            queue.consumers().startDeliveries(opened().consumer());
         });
     }
 
@@ -63,22 +66,22 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
     }
 
     @Override
-    public void resolve(long highWaterMark, Callback<Void> callback) {
-        request(callback, response -> response.complete(queue.loop(), consumer.resolve(highWaterMark), null));
+    public void resolve(long highWaterMark, Callback<@Nullable Void> callback) {
+        request(callback, response -> response.complete(queue.loop(), opened().resolve(highWaterMark), null));
     }
 
     @Override
     public void demand(boolean active) {
-        proxy.run(loop, () -> consumer.demand(active));
+        proxy.run(loop, () -> opened().demand(active));
     }
 
     @Override
     public void finish(Callback<Boolean> callback) {
-        request(callback, response -> consumer.finish(idle -> response.done(queue.loop(), idle)));
+        request(callback, response -> opened().finish(idle -> response.done(queue.loop(), idle)));
     }
 
     @Override
-    public void cancel(Callback<Void> callback) {
+    public void cancel(Callback<@Nullable Void> callback) {
         close();
         request(callback, response -> response.done(queue.loop(), null));
     }
@@ -106,23 +109,23 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
 
     @Override
     public void limit(long deliveries) {
-        proxy.run(loop, () -> queue.consumers().limit(consumer.consumer(), deliveries));
+        proxy.run(loop, () -> queue.consumers().limit(opened().consumer(), deliveries));
     }
 
     @Override
-    public void drain(Callback<Void> callback) {
+    public void drain(Callback<@Nullable Void> callback) {
         request(callback, response -> queue.consumers().drain(
-                consumer.consumer(), () -> consumer.afterDeliveries(() -> response.done(queue.loop(), null))));
+                opened().consumer(), () -> opened().afterDeliveries(() -> response.done(queue.loop(), null))));
     }
 
     @Override
     public void written(long bytes) {
-        proxy.run(loop, () -> queue.consumers().onWritten(consumer.consumer(), bytes));
+        proxy.run(loop, () -> queue.consumers().onWritten(opened().consumer(), bytes));
     }
 
     @Override
     public void pause(PauseReason pause) {
-        proxy.run(loop, () -> consumer.pause(pause));
+        proxy.run(loop, () -> opened().pause(pause));
     }
 
     @Override
@@ -131,11 +134,16 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
     }
 
     @Override
-    public void exclude(Delivery delivery, Callback<Void> callback) {
+    public void exclude(Delivery delivery, Callback<@Nullable Void> callback) {
         throw new IllegalStateException("a link holds no deliveries of an earlier consumer");
     }
 
-    private <T> void request(Callback<T> callback, Consumer<CrossLoopCallback<T>> task) {
+    private <T extends @Nullable Object> void request(Callback<T> callback, Consumer<CrossLoopCallback<T>> task) {
         proxy.run(loop, () -> task.accept(new CrossLoopCallback<>(loop, callback)));
+    }
+
+    /** The session receives this handle only after the consumer was opened. */
+    private BridgeConsumer opened() {
+        return requireNonNull(consumer);
     }
 }

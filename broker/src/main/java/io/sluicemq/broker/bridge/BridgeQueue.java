@@ -1,5 +1,7 @@
 package io.sluicemq.broker.bridge;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Permission;
@@ -25,6 +27,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Keeps the routes to one link queue equal to the peer's interests. Owned by the virtual host's home loop. */
 @LoopOwned
@@ -33,7 +36,8 @@ final class BridgeQueue {
     /** Bounds the work per iteration. Each change requests another pass. */
     private static final int MAX_CHANGES = 1024;
 
-    private record Continuation<T>(Runnable success, Consumer<BrokerError> failure) implements Callback<T> {
+    private record Continuation<T extends @Nullable Object>(Runnable success,
+            Consumer<BrokerError> failure) implements Callback<T> {
         @Override
         public void onSuccess(T result) {
             success.run();
@@ -51,12 +55,12 @@ final class BridgeQueue {
     private final TopologyRescan rescan;
 
     /** The latest session of the link, whose user authorizes the bindings. It may have closed. */
-    private BridgeSession session;
+    private @Nullable BridgeSession session;
 
-    private BridgeQueueSpec spec;
+    private @Nullable BridgeQueueSpec spec;
     private List<BridgeInterest> interests;
-    private QueueProxy replyQueue;
-    private BrokerError error;
+    private @Nullable QueueProxy replyQueue;
+    private @Nullable BrokerError error;
     private boolean connected;
     private boolean stopped;
 
@@ -72,7 +76,8 @@ final class BridgeQueue {
                 .toList();
     }
 
-    void update(BridgeSession from, BridgeQueueSpec next, List<BridgeInterest> wanted, CrossLoopCallback<Void> response) {
+    void update(BridgeSession from, BridgeQueueSpec next, @Nullable List<BridgeInterest> wanted,
+            CrossLoopCallback<@Nullable Void> response) {
         // A connection declares the queue before it sends interests, so those of another session are outdated.
         if (session == null || wanted == null && (next.peerNode() != null || !connected)) {
             session = from;
@@ -93,26 +98,26 @@ final class BridgeQueue {
     }
 
     void requestSync() {
-        if (!spec.isForReplies()) {
+        if (!spec().isForReplies()) {
             rescan.start();
         }
     }
 
     private void declare(Callback<TopologyOperations.QueueStatus> callback) {
-        Map<String, Object> arguments = spec.isForReplies()
-                ? Map.of(BridgeQueueSpec.ARGUMENT, spec.link())
-                : Map.of(BridgeQueueSpec.ARGUMENT, spec.link(), QueueSpec.SUBSCRIPTION_TOPIC, spec.pattern());
-        QueueSpec queue = new QueueSpec(name, !spec.isForReplies(), spec.isForReplies(), false, arguments);
+        Map<String, @Nullable Object> arguments = spec().isForReplies()
+                ? Map.of(BridgeQueueSpec.ARGUMENT, spec().link())
+                : Map.of(BridgeQueueSpec.ARGUMENT, spec().link(), QueueSpec.SUBSCRIPTION_TOPIC, spec().pattern());
+        QueueSpec queue = new QueueSpec(name, !spec().isForReplies(), spec().isForReplies(), false, arguments);
         try {
             QueueOptions options = QueueOptions.parse(queue, host.name());
-            host.topology().declareQueue(session, queue, options, null, new CrossLoopCallback<>(loop, callback));
+            host.topology().declareQueue(session(), queue, options, null, new CrossLoopCallback<>(loop, callback));
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             callback.onFailure(e.error());
         }
     }
 
     /** Returns null if the queue was deleted or an ordinary queue has its name. */
-    private QueueProxy queue() {
+    private @Nullable QueueProxy queue() {
         QueueProxy found = host.table().queue(name);
         return found != null && found.queue().options().filter() instanceof BridgeQueueFilter ? found : null;
     }
@@ -125,8 +130,8 @@ final class BridgeQueue {
             return 0;
         }
         error = null;
-        ((BridgeQueueFilter) queue.queue().options().filter()).update(spec);
-        if (spec.isForReplies()) {
+        ((BridgeQueueFilter) requireNonNull(queue.queue().options().filter())).update(spec());
+        if (spec().isForReplies()) {
             routeReplies(queue);
             return 0;
         }
@@ -136,11 +141,11 @@ final class BridgeQueue {
         // Bind first, so that no message falls between two versions of a binding.
         missing.stream()
                 .limit(MAX_CHANGES)
-                .forEach(each -> host.topology().bind(session, BridgeBindings.toSpec(each), recordError()));
+                .forEach(each -> host.topology().bind(session(), BridgeBindings.toSpec(each), recordError()));
         if (missing.size() <= MAX_CHANGES || error != null) {
             surplus.stream().limit(MAX_CHANGES).forEach(this::unbind);
         }
-        return interests.size() + (spec.always() ? host.table().exchangeCount() : 0);
+        return interests.size() + (spec().always() ? host.table().exchangeCount() : 0);
     }
 
     private void routeReplies(QueueProxy queue) {
@@ -149,29 +154,30 @@ final class BridgeQueue {
         }
         replyQueue = queue;
         List<BridgeInterest> nodes = new ArrayList<>(interests);
-        nodes.add(new BridgeInterest("", spec.peerNode(), false, List.of(spec.peerNode())));
+        String peerNode = requireNonNull(spec().peerNode());
+        nodes.add(new BridgeInterest("", peerNode, false, List.of(peerNode)));
         host.replyRoutes().update(queue, nodes);
     }
 
     private Set<Binding> wantedBindings() {
         Set<Binding> wanted = new LinkedHashSet<>();
         interests.forEach(interest -> wanted.add(BridgeBindings.toBinding(name, interest)));
-        if (spec.always()) {
+        if (spec().always()) {
             for (Exchange<QueueProxy> exchange : host.table().exchanges()) {
-                String key = BridgeBindings.isTopicExchange(exchange.name()) ? spec.pattern() : "#";
+                String key = BridgeBindings.isTopicExchange(exchange.name()) ? spec().pattern() : "#";
                 wanted.add(Binding.toQueue(exchange.name(), name, key));
             }
         }
         wanted.removeIf(binding -> {
             Exchange<QueueProxy> exchange = host.table().exchange(binding.source());
-            return exchange == null || !BridgeBindings.isRelevant(spec, exchange) || !authorize(binding);
+            return exchange == null || !BridgeBindings.isRelevant(spec(), exchange) || !authorize(binding);
         });
         return wanted;
     }
 
     private boolean authorize(Binding binding) {
         VirtualHostPermissions granted = Objects.requireNonNullElse(
-                session.principal().access().get().permissionsIn(host.name()), VirtualHostPermissions.NONE);
+                session().principal().access().get().permissionsIn(host.name()), VirtualHostPermissions.NONE);
         boolean byKey = BridgeBindings.isTopicExchange(binding.source());
         if (granted.allows(Permission.READ, binding.source())
                 || byKey && granted.allowsAllMatching(Permission.READ, binding.routingKey())) {
@@ -179,20 +185,20 @@ final class BridgeQueue {
         }
         String topic = byKey ? binding.routingKey() : binding.source();
         error = new BrokerError.AccessRefused(
-                session.user(),
+                session().user(),
                 BrokerError.Kind.EXCHANGE,
                 binding.source(),
                 host.name(),
-                "read access to topic '" + topic + "' refused for user '" + session.user() + "'");
+                "read access to topic '" + topic + "' refused for user '" + session().user() + "'");
         return false;
     }
 
     private void unbind(Binding binding) {
-        host.topology().unbind(session, BridgeBindings.toSpec(binding), recordError());
+        host.topology().unbind(session(), BridgeBindings.toSpec(binding), recordError());
     }
 
     /** The topology reports a failure before it returns. */
-    private CrossLoopCallback<Void> recordError() {
+    private CrossLoopCallback<@Nullable Void> recordError() {
         return new CrossLoopCallback<>(loop, new Continuation<>(() -> {}, failure -> error = failure));
     }
 
@@ -204,7 +210,7 @@ final class BridgeQueue {
         connected = false;
         interests = interests.stream().filter(BridgeInterest::durable).toList();
         QueueProxy queue = queue();
-        if (queue != null && !spec.isForReplies() && (spec.always() || !interests.isEmpty())) {
+        if (queue != null && !spec().isForReplies() && (spec().always() || !interests.isEmpty())) {
             requestSync();
             return false;
         }
@@ -233,5 +239,14 @@ final class BridgeQueue {
         if (replyQueue != null) {
             host.replyRoutes().update(replyQueue, List.of());
         }
+    }
+
+    /** The first {@link #update} sets the specification and the session. */
+    private BridgeQueueSpec spec() {
+        return requireNonNull(spec);
+    }
+
+    private BridgeSession session() {
+        return requireNonNull(session);
     }
 }

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** A virtual host's queues for the topics and replies of links. Owned by the host's home loop. */
 @LoopOwned
@@ -24,7 +25,8 @@ public final class BridgeQueueRegistry {
         this.host = host;
     }
 
-    void update(BridgeSession session, BridgeQueueSpec spec, List<BridgeInterest> interests, CrossLoopCallback<Void> done) {
+    void update(BridgeSession session, BridgeQueueSpec spec, @Nullable List<BridgeInterest> interests,
+            CrossLoopCallback<@Nullable Void> done) {
         queues.computeIfAbsent(spec.queue(), name -> new BridgeQueue(host, name)).update(session, spec, interests, done);
     }
 

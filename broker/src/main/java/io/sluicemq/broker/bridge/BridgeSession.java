@@ -12,6 +12,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.vhost.QueueOwner;
 import io.sluicemq.broker.vhost.VirtualHost;
+import org.jspecify.annotations.Nullable;
 
 /** The session state and services that link operations use. */
 public interface BridgeSession extends BrokerSession, QueueOwner {
@@ -38,7 +39,7 @@ public interface BridgeSession extends BrokerSession, QueueOwner {
         void publishRouted(
                 Message message,
                 RoutingResult route,
-                CapacityAccount multicast,
+                @Nullable CapacityAccount multicast,
                 Completion completion,
                 Producer producer,
                 boolean onCredit);

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.bridge;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
@@ -15,6 +17,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Derives this node's interests from its bindings or reply routes on the home loop, and reports them to a session. */
 @LoopOwned
@@ -30,7 +33,7 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
     private final TopologyRescan rescan;
 
     /** Accessed only on the home loop. */
-    private Map<InterestKey, BridgeInterest> reported;
+    private @Nullable Map<InterestKey, BridgeInterest> reported;
 
     InterestWatch(SessionBridgeOperations links, BridgeQueueSpec spec, Consumer<List<BridgeInterest>> listener) {
         this.links = links;
@@ -93,7 +96,7 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
 
     /** Keeps the nearest of equal interests. */
     private void add(Map<InterestKey, BridgeInterest> found, BridgeInterest interest, String key) {
-        if (interest.mayReach(spec.peerNode(), spec.maxHops())) {
+        if (interest.mayReach(requireNonNull(spec.peerNode()), spec.maxHops())) {
             List<String> via = new ArrayList<>(interest.via());
             via.add(host.nodeId());
             found.merge(

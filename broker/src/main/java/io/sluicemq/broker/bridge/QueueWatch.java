@@ -14,6 +14,7 @@ import io.sluicemq.broker.vhost.TopologyListener;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Finds matching queues on the topology's loop and relays their demand. Its state is owned by the session's loop. */
 @LoopOwned
@@ -95,7 +96,7 @@ final class QueueWatch implements BridgeOperations.Watch, SessionBridgeOperation
         }
 
         @Override
-        public void report(QueueDemand demand) {
+        public void report(@Nullable QueueDemand demand) {
             if (demand == null) {
                 loop.execute(() -> relay(null)); // the deletion may be a call of this session
             } else {
@@ -103,7 +104,7 @@ final class QueueWatch implements BridgeOperations.Watch, SessionBridgeOperation
             }
         }
 
-        void relay(QueueDemand demand) {
+        void relay(@Nullable QueueDemand demand) {
             String name = proxy.queue().name();
             if (demand == null) {
                 if (queues.remove(name, this) && announced) {

@@ -9,6 +9,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Publishes a peer's replies. All requesters share one link, so no reply waits for another: the replies to a full
@@ -40,7 +41,7 @@ record ReplyReceiver(BridgeSession session) implements InboundStream {
         }
         Completion enqueued = new Completion(session.loop()) {
             @Override
-            protected void complete(BrokerError error) {
+            protected void complete(@Nullable BrokerError error) {
                 if (error != null) {
                     countDrop();
                 }

@@ -21,6 +21,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.agrona.collections.LongHashSet;
+import org.jspecify.annotations.Nullable;
 
 /** Opens one session's watches, link consumers and inbound streams, and closes them with the session. */
 @LoopOwned
@@ -107,13 +108,14 @@ public final class SessionBridgeOperations implements BridgeOperations {
     }
 
     @Override
-    public void receive(String stream, String queue, Runnable onReplaced, Callback<InboundStream> callback) {
+    public void receive(@Nullable String stream, @Nullable String queue, Runnable onReplaced,
+            Callback<InboundStream> callback) {
         open(stream, new StreamReceiver(this, stream, queue, null, onReplaced), callback);
     }
 
     @Override
     public void receivePublished(
-            String stream, BridgeQueueSpec spec, Runnable onReplaced, Callback<InboundStream> callback) {
+            @Nullable String stream, BridgeQueueSpec spec, Runnable onReplaced, Callback<InboundStream> callback) {
         if (spec.isForReplies()) {
             callback.onSuccess(new ReplyReceiver(session));
         } else {
@@ -121,7 +123,7 @@ public final class SessionBridgeOperations implements BridgeOperations {
         }
     }
 
-    private void open(String stream, StreamReceiver receiver, Callback<InboundStream> callback) {
+    private void open(@Nullable String stream, StreamReceiver receiver, Callback<InboundStream> callback) {
         if (stream == null || checkName(stream, callback)) {
             resources.add(receiver);
             receiver.open(callback);
@@ -129,9 +131,10 @@ public final class SessionBridgeOperations implements BridgeOperations {
     }
 
     @Override
-    public void updateQueue(BridgeQueueSpec spec, List<BridgeInterest> interests, Callback<Void> callback) {
+    public void updateQueue(BridgeQueueSpec spec, @Nullable List<BridgeInterest> interests,
+            Callback<@Nullable Void> callback) {
         ownQueues.add(spec.queue());
-        CrossLoopCallback<Void> response = new CrossLoopCallback<>(session.loop(), callback);
+        CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(), callback);
         session.host().change(session.loop(), topology -> registry.update(session, spec, interests, response));
     }
 
@@ -143,7 +146,7 @@ public final class SessionBridgeOperations implements BridgeOperations {
         return watch;
     }
 
-    BrokerError.AccessRefused checkRead(String queue) {
+    BrokerError.@Nullable AccessRefused checkRead(String queue) {
         QueueProxy own = ownQueues.contains(queue) ? session.host().table().queue(queue) : null;
         return own != null && BridgeQueueSpec.linkOf(own.queue().spec()) != null ? null : session.checkRead(queue);
     }

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.bridge;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
@@ -32,6 +34,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Stores a link's messages strictly in order, so that one high-water mark describes all of them.
@@ -47,32 +50,33 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
     private final BridgeSession session;
     private final VirtualHost host;
     private final Loop loop;
-    private final String stream;
-    private final String queue;
-    private final BridgeQueueSpec topics;
+    private final @Nullable String stream;
+    private final @Nullable String queue;
+    private final @Nullable BridgeQueueSpec topics;
     private final Runnable onReplaced;
     private final ArrayDeque<InboundMessage> waiting = new ArrayDeque<>(0);
     private final List<Runnable> whenIdle = new ArrayList<>(0);
 
     /** Null if the sender does not number its messages. */
-    private SnapshotRef<BridgeRecord.Mark> mark;
+    private @Nullable SnapshotRef<BridgeRecord.Mark> mark;
 
     private long initialMark;
     private long lastNumber;
 
     /** The message that was submitted and is not yet stored, or null. */
-    private InboundMessage admitting;
+    private @Nullable InboundMessage admitting;
 
     /** The incomplete messages, plus one while the stream opens. */
     private int inFlight;
 
     /** The error with which all further messages fail, or null. */
-    private BrokerError stopped;
+    private @Nullable BrokerError stopped;
 
     private boolean closed;
 
     /** Stores messages in {@code queue} or, if that is null, publishes them to their topics. */
-    StreamReceiver(SessionBridgeOperations links, String stream, String queue, BridgeQueueSpec topics,
+    StreamReceiver(SessionBridgeOperations links, @Nullable String stream, @Nullable String queue,
+            @Nullable BridgeQueueSpec topics,
             Runnable onReplaced) {
         this.links = links;
         this.session = links.session;
@@ -139,7 +143,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
 
     @Override
     public void publish(Message received, long number, Completion completion, Producer producer) {
-        Message message = topics == null ? received : withAllowedKeys(received);
+        Message message = topics == null ? received : withAllowedKeys(received, topics);
         completion.addPending();
         inFlight++;
         InboundMessage next = new InboundMessage(message, mark == null ? 0 : number, completion, producer);
@@ -163,12 +167,12 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
     }
 
     /** Drops the CC keys outside the entry or the user's permissions. A refusal would let any publisher stop a link. */
-    private Message withAllowedKeys(Message message) {
+    private Message withAllowedKeys(Message message, BridgeQueueSpec entry) {
         if (message.extraKeys().isEmpty() || message.exceedsKeyLimit()) {
             return message; // routing refuses a message above the limit
         }
         List<String> allowed = message.extraKeys().stream()
-                .filter(key -> topics.allowsExtraKey(message.exchange(), key))
+                .filter(key -> entry.allowsExtraKey(message.exchange(), key))
                 .filter(key -> session.producers().checkPublishAccess(message.exchange(), key) == null)
                 .toList();
         return message.forwarded(message.path(), message.deaths(), allowed);
@@ -243,8 +247,8 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         private final long number;
         private final Completion completion;
         private final Producer producer;
-        private RoutingResult route;
-        private BrokerError refusal;
+        private @Nullable RoutingResult route;
+        private @Nullable BrokerError refusal;
         private boolean awaitsPromise;
         private boolean promised;
         private boolean stored;
@@ -259,7 +263,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         }
 
         /** Returns the reason to refuse the message, or null. */
-        BrokerError checkAndRoute() {
+        @Nullable BrokerError checkAndRoute() {
             if (number != 0 && number <= lastNumber) {
                 return new BrokerError.Unavailable("sequence number " + number + " is not above " + lastNumber);
             }
@@ -267,7 +271,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             return queue == null ? routeByExchange() : routeToQueue();
         }
 
-        private BrokerError routeToQueue() {
+        private @Nullable BrokerError routeToQueue() {
             BrokerError denied = session.producers().checkPublishAccess("", queue);
             QueueProxy found = host.table().queue(queue);
             if (denied != null || found == null) {
@@ -277,7 +281,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             return null;
         }
 
-        private BrokerError routeByExchange() {
+        private @Nullable BrokerError routeByExchange() {
             boolean included = topics != null && topics.includes(message.exchange(), message.routingKey());
             PublishResult result = included ? session.producers().route(message) : PublishRefusal.NO_ACCESS;
             if (result instanceof RoutingResult || result == PublishRefusal.NO_EXCHANGE) {
@@ -297,7 +301,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         }
 
         QueueProxy target() {
-            return route.targets()[0];
+            return requireNonNull(route).targets()[0];
         }
 
         /** Retrying a message that exceeds an empty queue would block all later messages forever. */
@@ -344,14 +348,15 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             admitting = this;
             CapacityAccount multicast =
                     queue == null ? host.multicastAccount(message.exchange(), message.routingKey()) : null;
-            RoutingResult matching = queue != null && route.isSelective() ? route.forMessage(message, "") : route;
+            RoutingResult all = requireNonNull(route);
+            RoutingResult matching = queue != null && all.isSelective() ? all.forMessage(message, "") : all;
             session.producers().publishRouted(message, matching, multicast, this, producer, onCredit);
             seal();
         }
 
         @Override
-        public StreamSequence sequence() {
-            return number == 0 ? null : new StreamSequence(mark.get().streamId(), number);
+        public @Nullable StreamSequence sequence() {
+            return mark == null || number == 0 ? null : new StreamSequence(mark.get().streamId(), number);
         }
 
         @Override
@@ -368,7 +373,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         public void onStored(int queues) {
             stored = true;
             enqueued = queues > 0;
-            if (number != 0) {
+            if (mark != null && number != 0) {
                 mark.publish(mark.get().raisedTo(number));
             }
             admitNext();
@@ -384,7 +389,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         }
 
         @Override
-        protected void complete(BrokerError error) {
+        protected void complete(@Nullable BrokerError error) {
             if (promised && !enqueued) {
                 target().run(loop, () -> target().queue().withdraw(List.of(new PromisedMessage(message))));
             }
@@ -392,7 +397,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
                 // One subscriber's length limit may have rejected it; sending it again would duplicate it elsewhere.
                 completion.succeed(loop);
             } else {
-                stopAfterRefusal(error);
+                stopAfterRefusal(requireNonNull(error));
                 admitNext();
                 completion.fail(loop, permanentIfTooLarge(error));
             }

@@ -6,6 +6,7 @@ import io.sluicemq.broker.vhost.TopologyListener;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Repeats a scan of the topology after changes. It pauses in proportion to the size of each scan, so that a series of
@@ -22,7 +23,7 @@ final class TopologyRescan implements TopologyListener {
     private final VirtualHost host;
     private final Loop loop;
     private final IntSupplier scan;
-    private Loop.Timer timer;
+    private Loop.@Nullable Timer timer;
     private long notBeforeNanos;
 
     /** {@code scan} returns the number of items that it examined. */

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.checkpoint;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
@@ -26,6 +28,7 @@ import java.util.Collection;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -84,7 +87,7 @@ public final class CheckpointCoordinator {
     private long nextReclaimNanos;
     private boolean reclaimScheduled;
     private boolean idleCheckScheduled;
-    private Checkpoint current;
+    private @Nullable Checkpoint current;
     private long written;
     private int loopsAtBarrier;
     private List<Runnable> whenDone = new ArrayList<>();
@@ -236,7 +239,7 @@ public final class CheckpointCoordinator {
 
     private void append(ByteBuffer chunk) {
         written += chunk.remaining();
-        current.append(chunk);
+        requireNonNull(current).append(chunk);
     }
 
     private void collectHosts(List<VirtualHost> all, int next) {
@@ -308,7 +311,7 @@ public final class CheckpointCoordinator {
         private final int index;
         private final Deque<Queue> remaining;
         private final ByteBuffer buffer = chunk(CHUNK_BYTES);
-        private QueueSnapshot snapshot;
+        private @Nullable QueueSnapshot snapshot;
 
         QueueCollector(LoopContext context, int index) {
             this.context = context;
@@ -318,7 +321,7 @@ public final class CheckpointCoordinator {
 
         @Override
         public void run() {
-            if (current.pendingBytes() > MAX_PENDING_BYTES) {
+            if (requireNonNull(current).pendingBytes() > MAX_PENDING_BYTES) {
                 context.loop.schedule(BACKOFF_NANOS, this);
                 return;
             }
@@ -365,11 +368,11 @@ public final class CheckpointCoordinator {
     }
 
     private void commit() {
-        current.commit(home, this::onCommitted);
+        requireNonNull(current).commit(home, this::onCommitted);
     }
 
     private void onCommitted(IOException failure) {
-        long position = current.position();
+        long position = requireNonNull(current).position();
         current = null;
         lastFailed = failure != null;
         if (failure == null) {

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.deadletter;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
@@ -26,6 +28,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Republishes messages, with their death history, through their queue's dead-letter exchange, in the order in which
@@ -39,6 +42,8 @@ public final class DeadLetterPublisher {
 
     /** Per source queue, the most blocked messages that may be uncharged to admit others. */
     private static final int MAX_UNCHARGED = 64;
+
+    private static final boolean[] NOT_ADMITTED = {};
 
     /** An admitted message waiting for journal capacity. */
     private record PendingJournalWrite(DeadLetterRequest request, RoutingResult route) {}
@@ -59,7 +64,7 @@ public final class DeadLetterPublisher {
         /** Messages uncharged to admit others. */
         private int replaced;
         /** The exchange or virtual host account that last blocked one of them, or null. */
-        private CapacityAccount shared;
+        private @Nullable CapacityAccount shared;
     }
 
     /** @param routeWatchers counts the queues that start (1) or cease (-1) to need {@link #retryHeld} */
@@ -77,8 +82,9 @@ public final class DeadLetterPublisher {
         return new DeadLetterSink() {
             @Override
             public void deadLetter(
-                    Message message, DeadLetterEvent.Reason reason, String description, long position, int share,
-                    Completion completion) {
+                    Message message, DeadLetterEvent.Reason reason, @Nullable String description, long position,
+                    int share,
+                    @Nullable Completion completion) {
                 send(new SourceMessage(queue, message, reason, description, position, share, completion, true));
             }
 
@@ -178,7 +184,8 @@ public final class DeadLetterPublisher {
     }
 
     /** @param promised the targets that have promised capacity under their length limit; null for at most once */
-    void submit(SourceMessage source, Message deadLetter, List<QueueProxy> targets, List<QueueProxy> promised) {
+    void submit(SourceMessage source, Message deadLetter, List<QueueProxy> targets,
+            @Nullable List<QueueProxy> promised) {
         for (QueueProxy target : targets) {
             context.memory.holders().onDeadLettered(source.queue(), target.queue(), deadLetter.sizeBytes());
         }
@@ -199,15 +206,16 @@ public final class DeadLetterPublisher {
     private final class DeadLetterRequest extends MessageAdmissionRequest {
 
         private final SourceMessage source;
-        private final List<QueueProxy> promised;
-        private boolean[] reserved;
+        private final @Nullable List<QueueProxy> promised;
+        private boolean[] reserved = NOT_ADMITTED;
         private boolean uncharged;
         private boolean replaced;
         private boolean wasBlocked;
         /** Its part of the source queue's blocked bytes. */
         private long countedBytes;
 
-        DeadLetterRequest(SourceMessage source, Message message, QueueProxy[] targets, List<QueueProxy> promised) {
+        DeadLetterRequest(SourceMessage source, Message message, QueueProxy[] targets,
+                @Nullable List<QueueProxy> promised) {
             super(context.counters, message, targets, host.multicastAccount(message.exchange(), message.routingKey()));
             this.source = source;
             this.promised = promised;
@@ -235,7 +243,7 @@ public final class DeadLetterPublisher {
         }
 
         @Override
-        protected Producer producer() {
+        protected @Nullable Producer producer() {
             return null;
         }
 
@@ -351,7 +359,7 @@ public final class DeadLetterPublisher {
 
         /** Ends the request and returns its source for another attempt. */
         private SourceMessage abandon() {
-            HeldDeadLetters.withdraw(context.loop, message(), promised);
+            HeldDeadLetters.withdraw(context.loop, message(), requireNonNull(promised));
             SourceMessage kept = uncharged ? source.uncharged() : source;
             end();
             return kept;

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.deadletter;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
@@ -112,14 +114,14 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
             createPoisonQueue.run();
             return;
         }
-        boolean ownKeys = options.deadLetterRoutingKey(reason) == null;
+        String routingKey = options.deadLetterRoutingKey(reason);
         boolean deferred = DeferralQueue.isName(queue.name());
         Message deadLetter = deferred
                 ? message.forwarded(message.path(), message.deaths())
                 : message.deadLettered(
-                        options.deadLetterExchange(reason),
-                        ownKeys ? message.routingKey() : options.deadLetterRoutingKey(reason),
-                        ownKeys ? message.extraKeys() : List.of(),
+                        requireNonNull(options.deadLetterExchange(reason)),
+                        routingKey == null ? message.routingKey() : routingKey,
+                        routingKey == null ? message.extraKeys() : List.of(),
                         DeadLetterHistory.of(source, context.loop.currentTimeMillis()));
         if (!route(queue, table, deadLetter)) {
             hold(source, table, "routing exceeds the matching work limit");

@@ -11,6 +11,7 @@ import io.sluicemq.broker.queue.entry.PromisedMessage;
 import io.sluicemq.broker.routing.RoutingTable;
 import java.util.ArrayDeque;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One queue's dead letters that cannot be submitted for admission yet. An undeliverable one is retried when the routes
@@ -43,7 +44,7 @@ final class HeldDeadLetters {
     private final ArrayDeque<SourceMessage> undeliverable = new ArrayDeque<>();
     private final ArrayDeque<SourceMessage> waiting = new ArrayDeque<>();
     /** The table with which the undeliverable messages were routed; null to force a retry. */
-    private RoutingTable<QueueProxy> table;
+    private @Nullable RoutingTable<QueueProxy> table;
 
     private long bytes;
     private boolean promising;

@@ -4,6 +4,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.queue.Queue;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A message that has left its queue and has not reached its dead-letter target.
@@ -14,8 +15,9 @@ import io.sluicemq.broker.queue.Queue;
  * @param charged whether the message still counts in its queue's accounts
  */
 record SourceMessage(
-        Queue queue, Message message, DeadLetterEvent.Reason reason, String description, long position, int share,
-        Completion completion, boolean charged) {
+        Queue queue, Message message, DeadLetterEvent.Reason reason, @Nullable String description, long position,
+        int share,
+        @Nullable Completion completion, boolean charged) {
 
     SourceMessage uncharged() {
         return new SourceMessage(queue, message, reason, description, position, share, completion, false);

@@ -2,6 +2,7 @@ package io.sluicemq.broker.journal;
 
 import java.nio.ByteBuffer;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A durable topology change. Checkpoints store the current topology as a sequence of these records.
@@ -37,7 +38,7 @@ public sealed interface TopologyRecord {
             boolean exclusive,
             boolean autoDelete,
             String declaredBy,
-            Map<String, Object> arguments)
+            Map<String, @Nullable Object> arguments)
             implements TopologyRecord {
 
         /** Whether the queue was deleted and remains only for its dead letters. Other journaled queues are durable. */

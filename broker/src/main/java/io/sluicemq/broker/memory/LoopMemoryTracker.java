@@ -10,6 +10,7 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import java.util.Collection;
+import org.jspecify.annotations.Nullable;
 
 /** Accounts for one loop's message memory and reports it to the {@link MemoryBudget}. Owned by that loop. */
 @LoopOwned
@@ -101,7 +102,7 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
     }
 
     @Override
-    public OutputHold holdOutput(Object client, Message message, boolean retained) {
+    public OutputHold holdOutput(@Nullable Object client, Message message, boolean retained) {
         byte[] content = message.headerBytes() > message.bodyBytes() ? message.header() : message.body();
         return budget.unsent().hold(
                 client instanceof UnsentMessageBudget.Receiver receiver ? receiver : null,

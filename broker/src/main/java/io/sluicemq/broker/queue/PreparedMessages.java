@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.checkpoint.RecoveredHolds;
@@ -59,7 +61,7 @@ public final class PreparedMessages {
      * @param enqueue receives the committed messages of each {@link #hold}, and whether they are reserved
      */
     public void resolve(long branch, boolean commit, BiConsumer<List<CommittedMessage>, Boolean> enqueue) {
-        List<Hold> holds = byBranch.remove(branch);
+        List<Hold> holds = requireNonNull(byBranch.remove(branch));
         queue.expiryTimer.restart();
         if (queue.durable) {
             queue.journal.recordXa(
@@ -99,7 +101,7 @@ public final class PreparedMessages {
         for (int level = 0; level < queue.ready.levels() && !branches.isEmpty(); level++) {
             for (var each : queue.ready.findRecovered(level, branches::containsKey).entrySet()) {
                 QueueEntry entry = queue.acks.holdRecovered(level, each.getKey(), each.getValue());
-                byBranch.get(branches.get(entry.position)).getFirst().acknowledged.add(entry);
+                requireNonNull(byBranch.get(branches.get(entry.position))).getFirst().acknowledged.add(entry);
             }
         }
     }

@@ -24,6 +24,7 @@ import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A message queue with its consumers, as the rest of the broker sees it. This class has the life cycle and the ways
@@ -40,7 +41,7 @@ public final class Queue {
     private final QueueGauges gauges;
     private final QueuePersistence persistence;
     private final QueueAlarmState alarm = new QueueAlarmState();
-    private Object lockHolder;
+    private @Nullable Object lockHolder;
 
     public Queue(QueueDefinition definition, QueueHost host) {
         this.definition = definition;
@@ -100,7 +101,7 @@ public final class Queue {
         }
     }
 
-    public Object owner() {
+    public @Nullable Object owner() {
         return parts.owner;
     }
 
@@ -117,11 +118,11 @@ public final class Queue {
     }
 
     /** Returns who has temporary exclusive use, or null. Unlike the owner, it is confined to the queue's loop. */
-    public Object lockHolder() {
+    public @Nullable Object lockHolder() {
         return lockHolder;
     }
 
-    public void lockHolder(Object holder) {
+    public void lockHolder(@Nullable Object holder) {
         lockHolder = holder;
     }
 
@@ -155,7 +156,7 @@ public final class Queue {
     }
 
     /** Applies new slow-consumer settings, also to existing consumers; null disables detection. */
-    public void slowConsumerSettings(SlowConsumerSettings settings, SubscriptionKind kind) {
+    public void slowConsumerSettings(@Nullable SlowConsumerSettings settings, SubscriptionKind kind) {
         parts.loop().assertCurrent();
         if (!parts.isRemoved()) {
             parts.slowConsumers.settings(settings, kind);
@@ -170,7 +171,7 @@ public final class Queue {
     }
 
     /** Returns the slow-consumer settings, or null. */
-    public SlowConsumerSettings slowConsumerSettings() {
+    public @Nullable SlowConsumerSettings slowConsumerSettings() {
         parts.loop().assertCurrent();
         return parts.slowConsumers.settings();
     }
@@ -228,7 +229,8 @@ public final class Queue {
      * @param producer the producer to throttle if consumers lag; may be null
      * @return the reason for rejection, otherwise null (also if the queue was deleted)
      */
-    public BrokerError enqueue(Message message, long position, int share, boolean reserved, Producer producer) {
+    public @Nullable BrokerError enqueue(Message message, long position, int share, boolean reserved,
+            @Nullable Producer producer) {
         assert parts.loop().isCurrent();
         return parts.enqueueHandler.enqueue(message, position, share, reserved, producer);
     }
@@ -288,7 +290,7 @@ public final class Queue {
     }
 
     /** Sets capacity aside for {@link #enqueuePromised} or {@link #withdraw}; returns the error, or null. */
-    public BrokerError promise(List<CommittedMessage> messages) {
+    public @Nullable BrokerError promise(List<CommittedMessage> messages) {
         parts.loop().assertCurrent();
         return parts.isRemoved() ? null : parts.overflow.promise(messages);
     }
@@ -327,7 +329,7 @@ public final class Queue {
     }
 
     /** Deletes the queue if the conditions hold; returns the error, or null on success. */
-    public BrokerError removeIf(boolean ifUnused, boolean ifEmpty) {
+    public @Nullable BrokerError removeIf(boolean ifUnused, boolean ifEmpty) {
         parts.loop().assertCurrent();
         if (parts.isRemoved()) {
             return new BrokerError.NotFound(Kind.QUEUE, parts.name(), parts.account().virtualHost());

@@ -1,11 +1,12 @@
 package io.sluicemq.broker.queue;
 
 import io.sluicemq.base.SnapshotRef;
+import org.jspecify.annotations.Nullable;
 
 /** Whether a memory alarm blocks a queue's producers. The queue's loop writes it, and any loop may read it. */
 public final class QueueAlarmState {
 
-    private record State(boolean exceedsShare, QueueAlarmState deadLetterTarget) {}
+    private record State(boolean exceedsShare, @Nullable QueueAlarmState deadLetterTarget) {}
 
     private static final State CLEAR = new State(false, null);
 
@@ -20,7 +21,7 @@ public final class QueueAlarmState {
     }
 
     /** Also blocks this queue's producers while {@code target} exceeds its share; null removes that dependency. */
-    public void deadLetterTarget(QueueAlarmState target) {
+    public void deadLetterTarget(@Nullable QueueAlarmState target) {
         state.publish(new State(exceedsShare(), target));
     }
 

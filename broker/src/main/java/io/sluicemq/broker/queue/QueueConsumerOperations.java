@@ -9,6 +9,7 @@ import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Adds, controls and removes a queue's consumers, and serves its gets. Call on the queue's loop. */
 @LoopOwned
@@ -26,7 +27,7 @@ public final class QueueConsumerOperations {
     }
 
     /** Adds a consumer; returns the error, or null on success. */
-    public BrokerError subscribe(QueueConsumer consumer) {
+    public @Nullable BrokerError subscribe(QueueConsumer consumer) {
         queue.loop().assertCurrent();
         if (queue.isRemoved()) {
             return new BrokerError.NotFound(Kind.QUEUE, queue.name(), queue.account().virtualHost());

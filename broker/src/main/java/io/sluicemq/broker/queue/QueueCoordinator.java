@@ -34,6 +34,7 @@ import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import java.util.ArrayList;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -50,22 +51,22 @@ final class QueueCoordinator extends QueueState {
     final Dispatcher dispatcher = new Dispatcher(this, pager);
     final AckHandler acks = new AckHandler(this, pager, expiry, dispatcher);
     final RedeliveryScheduler redeliveries = acks.redeliveries();
-    final ScheduledDeliveryHandler scheduled = new ScheduledDeliveryHandler(this);
     final QueueExpiryTimer expiryTimer = new QueueExpiryTimer(this);
     final ConsumerTimeoutMonitor consumerTimeouts = new ConsumerTimeoutMonitor(this);
     final QueueConsumerOperations consumerOperations = new QueueConsumerOperations(this);
     final SlowConsumerDetector slowConsumers;
+    final ScheduledDeliveryHandler scheduled;
     final OverflowPolicyHandler overflow;
     final EnqueueHandler enqueueHandler;
     /** Null unless this is a last-value queue. */
-    final LastValueIndex lastValues;
+    final @Nullable LastValueIndex lastValues;
 
     /** Null until a link to another broker uses the queue. */
-    QueueBridges links;
+    @Nullable QueueBridges links;
     /** Null until an XA branch uses the queue. */
-    PreparedMessages prepared;
+    @Nullable PreparedMessages prepared;
     /** Null until the queue first changes. */
-    TrafficSeries traffic;
+    @Nullable TrafficSeries traffic;
 
     private final QueueHost host;
     private boolean trafficChanged;
@@ -75,9 +76,10 @@ final class QueueCoordinator extends QueueState {
         this.facade = facade;
         this.host = host;
         this.slowConsumers = new SlowConsumerDetector(this, host.slowConsumerListener());
-        this.overflow = new OverflowPolicyHandler(this, pager, dispatcher, scheduled, slowConsumers);
         this.lastValues = options().lastValueKey() == null ? null : new LastValueIndex(this, pager, dispatcher);
-        this.enqueueHandler = new EnqueueHandler(this, pager, expiry, dispatcher, scheduled, overflow, lastValues);
+        this.enqueueHandler = new EnqueueHandler(this, pager, expiry, dispatcher, slowConsumers, lastValues);
+        this.scheduled = enqueueHandler.scheduled;
+        this.overflow = enqueueHandler.overflow;
         account().gate().setDeadlockBreaker(deadLetters::releaseDeadLetterCapacity);
     }
 
@@ -167,15 +169,16 @@ final class QueueCoordinator extends QueueState {
     }
 
     @Override
-    public void readUnacked(QueueEntry entry, Loop caller, Consumer<Message> callback) {
+    public void readUnacked(QueueEntry entry, Loop caller, Consumer<@Nullable Message> callback) {
         new UnackedMessageReader(this, entry, caller, callback).start();
     }
 
     @Override
-    public void onSettled(QueueEntry entry, Delivery.Outcome outcome, Completion completion, boolean committed) {
+    public void onSettled(QueueEntry entry, Delivery.Outcome outcome, @Nullable Completion completion,
+            boolean committed) {
         assert loop().isCurrent();
         consumerTimeouts.onSettled(entry);
-        QueueConsumer consumer = entry.consumer;
+        QueueConsumer consumer = entry.assignedConsumer();
         boolean requeued = acks.settle(entry, outcome, completion, committed);
         if (removed) {
             return;

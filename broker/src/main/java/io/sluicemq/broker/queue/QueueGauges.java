@@ -7,6 +7,7 @@ import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The current numbers and sizes of a queue's messages. Call on the queue's loop. */
 @LoopOwned
@@ -20,7 +21,7 @@ public final class QueueGauges {
      */
     public record ConsumerSample(
             Object identity, String connection, String tag, int unsettledMessages, long settledMessages,
-            SlowConsumerEvent.LagMeasurement lag, long slowMillis) {}
+            SlowConsumerEvent.@Nullable LagMeasurement lag, long slowMillis) {}
 
     private final QueueCoordinator queue;
 
@@ -121,7 +122,7 @@ public final class QueueGauges {
     }
 
     /** Returns null if the queue has never changed. */
-    public TrafficSeries traffic() {
+    public @Nullable TrafficSeries traffic() {
         return queue.traffic;
     }
 }

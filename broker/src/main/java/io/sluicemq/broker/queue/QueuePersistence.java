@@ -16,6 +16,7 @@ import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /** A queue's part in recovery, checkpoints and compaction. Call on the queue's loop. */
 @LoopOwned
@@ -71,7 +72,7 @@ public final class QueuePersistence {
     }
 
     /** See {@link DequeueHandler#recordDeadLetter}. */
-    public void recordDeadLetter(long position, Completion completion) {
+    public void recordDeadLetter(long position, @Nullable Completion completion) {
         queue.dequeue.recordDeadLetter(position, completion);
     }
 
@@ -97,7 +98,7 @@ public final class QueuePersistence {
     }
 
     /** Returns the state to checkpoint; null if the queue has nothing to recover. */
-    public QueueSnapshot snapshot() {
+    public @Nullable QueueSnapshot snapshot() {
         queue.loop().assertCurrent();
         return queue.durable && (!queue.isRemoved() || hasJournaledDeadLetters())
                 ? QueueSnapshot.of(queue.id(), queue.journaled, queue.scheduled.journaled())

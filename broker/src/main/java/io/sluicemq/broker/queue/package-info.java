@@ -6,4 +6,7 @@
  * paging}), and leaves through {@code dispatch} or {@code expiry}. Everything runs on the queue's event loop, except
  * that a delivered entry belongs to its consumer's loop until it is settled. See docs/internals/queues.md.
  */
+@NullMarked
 package io.sluicemq.broker.queue;
+
+import org.jspecify.annotations.NullMarked;

@@ -5,15 +5,17 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** A queue as replayed from the journal; {@code declaredBy} is null if the user was not recorded. */
-public record RecoveredQueue(String host, long id, QueueSpec spec, String declaredBy, RecoveredMessages messages) {
+public record RecoveredQueue(String host, long id, QueueSpec spec, @Nullable String declaredBy,
+        RecoveredMessages messages) {
 
     /** Selectors are parsed later, when the queue is created and the parser is available. */
-    static final Function<String, MessageFilter> NO_FILTER_YET = text -> null;
+    static final Function<String, @Nullable MessageFilter> NO_FILTER_YET = text -> null;
 
     /** @throws IllegalArgumentException if the queue's selector cannot be parsed */
-    public QueueOptions optionsWith(Function<String, MessageFilter> filters) {
+    public QueueOptions optionsWith(Function<String, @Nullable MessageFilter> filters) {
         try {
             return QueueOptions.parse(spec, host, filters);
         } catch (QueueOptions.InvalidQueueArgumentException e) {

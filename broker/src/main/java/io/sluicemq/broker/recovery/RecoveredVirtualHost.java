@@ -7,6 +7,7 @@ import io.sluicemq.broker.routing.RoutingArguments;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** A virtual host's topology as replayed from the journal. Confined to the recovery thread. */
 public final class RecoveredVirtualHost {
@@ -51,7 +52,7 @@ public final class RecoveredVirtualHost {
     }
 
     /** Returns the named queue, or null. */
-    RecoveredQueue named(String name) {
+    @Nullable RecoveredQueue named(String name) {
         return queues.get(name);
     }
 

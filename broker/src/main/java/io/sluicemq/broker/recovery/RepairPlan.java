@@ -18,6 +18,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The corrections that make the queues consistent with the intact records of a corrupt journal: lost messages are
@@ -90,7 +91,7 @@ public final class RepairPlan {
         declare(host, id, new QueueSpec(LOST_AND_FOUND + kind + id, true, false, false, Map.of()), null);
     }
 
-    private void declare(String host, long id, QueueSpec spec, String user) {
+    private void declare(String host, long id, QueueSpec spec, @Nullable String user) {
         byte[] record = new TopologyRecord.QueueDeclared(
                 host, id, spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), user, spec.arguments())
                 .encode();

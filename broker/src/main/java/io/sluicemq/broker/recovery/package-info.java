@@ -1,2 +1,5 @@
 /** Rebuilds the topology and queue contents from the journal at start-up. Start at {@code RecoveredBrokerState}. */
+@NullMarked
 package io.sluicemq.broker.recovery;
+
+import org.jspecify.annotations.NullMarked;

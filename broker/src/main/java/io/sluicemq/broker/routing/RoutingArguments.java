@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The arguments of a binding or exchange, stored as given and compared by value. Values must not be modified.
@@ -52,7 +53,7 @@ public final class RoutingArguments {
     }
 
     /** Returns the original arguments, ordered and unmodifiable. */
-    public Map<String, Object> asMap() {
+    public Map<String, @Nullable Object> asMap() {
         return original;
     }
 

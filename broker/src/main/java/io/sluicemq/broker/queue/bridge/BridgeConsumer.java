@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.bridge;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
@@ -20,6 +22,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
 import org.agrona.collections.LongHashSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The queue's side of a link consumer. It numbers the dispatched messages, journals the numbers once per iteration and
@@ -59,7 +62,7 @@ public final class BridgeConsumer {
     private final Set<ForwardedDelivery> unsettled = new LinkedHashSet<>();
     private final ArrayDeque<OutputBatch> output = new ArrayDeque<>(2);
     private ConsumerHandle.PauseReason pause = ConsumerHandle.PauseReason.NONE;
-    private OutputBatch current;
+    private @Nullable OutputBatch current;
     private boolean sending;
     private boolean resolved;
     private boolean closed;
@@ -84,7 +87,7 @@ public final class BridgeConsumer {
     }
 
     /** See {@link io.sluicemq.api.bridge.BridgeConsumerHandle#resolve}; returns the error, or null. */
-    public BrokerError resolve(long mark) {
+    public @Nullable BrokerError resolve(long mark) {
         if (closed || resolved) {
             return new BrokerError.Unavailable("the link consumer is already " + (closed ? "cancelled" : "resolved"));
         }
@@ -142,7 +145,9 @@ public final class BridgeConsumer {
                 loop.send(client.loop, () -> client.target.deliver(delivery));
             }
         });
-        current.awaitsJournal |= number != 0 || entry.isJournaled() && links.queue.journal.isReplicated();
+        if (number != 0 || entry.isJournaled() && links.queue.journal.isReplicated()) {
+            requireNonNull(current).awaitsJournal = true;
+        }
     }
 
     /** Settles a message without numbering it. It uses the window meanwhile, which bounds the work per iteration. */
@@ -177,7 +182,7 @@ public final class BridgeConsumer {
     }
 
     private void flush() {
-        OutputBatch batch = current;
+        OutputBatch batch = requireNonNull(current);
         current = null;
         stream.flush();
         if (batch.awaitsJournal) {
@@ -203,7 +208,7 @@ public final class BridgeConsumer {
         }
     }
 
-    void onSettled(ForwardedDelivery delivery, Outcome outcome, Completion completion) {
+    void onSettled(ForwardedDelivery delivery, Outcome outcome, @Nullable Completion completion) {
         if (unsettled.remove(delivery) && settleNumber(delivery, outcome)) {
             if (outcome != Outcome.ACCEPTED) {
                 stream.flush();
@@ -239,7 +244,7 @@ public final class BridgeConsumer {
     }
 
     /** A message that dead-lettering has already led back to this queue is skipped, or it would circulate forever. */
-    private Outcome refused(QueueEntry entry, List<DeadLetterEvent> deaths, String refusal) {
+    private Outcome refused(QueueEntry entry, List<DeadLetterEvent> deaths, @Nullable String refusal) {
         DeadLetterEvent.Reason reason = DeadLetterEvent.Reason.REJECTED;
         boolean cycle = deaths.stream().anyMatch(each -> each.reason() == reason && each.queue().equals(spec.queue()));
         if (cycle || !links.queue.options().deadLetters(reason)) {

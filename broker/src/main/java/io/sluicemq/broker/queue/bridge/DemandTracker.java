@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /** Reports a queue's demand to its watchers at the end of each iteration in which it changed. */
 @LoopOwned
@@ -28,14 +29,14 @@ public final class DemandTracker {
         QueueWatchSpec spec();
 
         /** Reports the demand, or null if the queue was deleted. */
-        void report(QueueDemand demand);
+        void report(@Nullable QueueDemand demand);
     }
 
     private static final class WatchState {
         final Watcher watcher;
         final QueueWatchSpec spec;
         long consumed;
-        QueueDemand reported;
+        @Nullable QueueDemand reported;
 
         WatchState(Watcher watcher) {
             this.watcher = watcher;
@@ -45,7 +46,7 @@ public final class DemandTracker {
 
     /** Stays active for {@link #POLL_NANOS} after each request. */
     private final class RecentPoll {
-        private Loop.Timer timer;
+        private Loop.@Nullable Timer timer;
         private long untilNanos;
 
         void renew() {
@@ -117,7 +118,7 @@ public final class DemandTracker {
         lastMessageBytes = entry.windowBytes();
         for (int i = 0; i < watches.size(); i++) {
             WatchState watch = watches.get(i);
-            watch.consumed += isDemand(entry.consumer, watch.spec) ? 1 : 0;
+            watch.consumed += isDemand(entry.assignedConsumer(), watch.spec) ? 1 : 0;
         }
         onChanged();
     }

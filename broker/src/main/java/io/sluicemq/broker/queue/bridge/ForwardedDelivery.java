@@ -8,6 +8,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.List;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** The connection's copy of a delivery. The entry stays on the queue's loop, which may reclaim it at any time. */
 final class ForwardedDelivery implements BridgeDelivery {
@@ -20,7 +21,7 @@ final class ForwardedDelivery implements BridgeDelivery {
     /** Whether the connection may have sent it. Accessed only on the queue's loop. */
     boolean sent;
 
-    String refusal;
+    @Nullable String refusal;
 
     private final BridgeConsumer consumer;
     private final Loop clientLoop;
@@ -29,7 +30,7 @@ final class ForwardedDelivery implements BridgeDelivery {
     private final boolean redelivered;
     private final int deliveryCount;
     private final int windowBytes;
-    private Message message;
+    private @Nullable Message message;
 
     ForwardedDelivery(BridgeConsumer consumer, Loop clientLoop, QueueEntry entry, long number, List<String> path) {
         this.consumer = consumer;
@@ -45,7 +46,7 @@ final class ForwardedDelivery implements BridgeDelivery {
     }
 
     @Override
-    public void settle(Outcome outcome, Completion completion) {
+    public void settle(Outcome outcome, @Nullable Completion completion) {
         clientLoop.send(entry.queue.loop(), () -> consumer.onSettled(this, outcome, completion));
     }
 

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The sequence numbers of one link and queue, which outlive the link's consumers. In-doubt messages stay unacknowledged
@@ -38,7 +39,7 @@ final class OutboundStream {
     private long maxExpectedMark;
 
     /** Null while the link is detached. */
-    BridgeConsumer consumer;
+    @Nullable BridgeConsumer consumer;
 
     OutboundStream(QueueBridges links, String link, String peerNode) {
         this.links = links;
@@ -103,7 +104,7 @@ final class OutboundStream {
     }
 
     /** Settles the in-doubt messages by the peer's mark; returns why that is not possible, or null. */
-    String resolve(String node, long mark) {
+    @Nullable String resolve(String node, long mark) {
         if (mark < 0 || mark > Math.max(MAX_MARK, links.lastNumber)) {
             return "the peer sent the invalid high-water mark " + mark;
         }

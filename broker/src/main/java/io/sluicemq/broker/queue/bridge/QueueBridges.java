@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.bridge;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.InDoubtMessages;
 import io.sluicemq.base.LoopOwned;
@@ -95,7 +97,7 @@ public final class QueueBridges {
     /** Turns the recovered in-doubt messages into unacknowledged ones, without reading them. */
     public void restore(RecoveredTransfers transfers, QueuePager pager) {
         lastNumber = transfers.lastNumber();
-        QueueConsumer holder = new QueueLoopTarget(entry -> hold(transfers.at(entry.position), entry), reason -> {})
+        QueueConsumer holder = new QueueLoopTarget(entry -> hold(transfers, entry), reason -> {})
                 .newConsumer(queue, "in-doubt", null, "link");
         holder.end();
         for (int level = 0; level < queue.ready.levels() && !transfers.isEmpty(); level++) {
@@ -105,7 +107,8 @@ public final class QueueBridges {
         }
     }
 
-    private void hold(RecoveredTransfers.InDoubt transfer, QueueEntry entry) {
+    private void hold(RecoveredTransfers transfers, QueueEntry entry) {
+        RecoveredTransfers.InDoubt transfer = requireNonNull(transfers.at(entry.position));
         stream(transfer.link(), transfer.peerNode()).addInDoubt(transfer.number(), entry);
     }
 }

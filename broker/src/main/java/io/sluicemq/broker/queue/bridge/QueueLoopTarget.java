@@ -9,11 +9,12 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.Map;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Receives entries on the queue's own loop, so that they can be settled without the link's connection. */
 record QueueLoopTarget(Consumer<QueueEntry> entries, Consumer<String> cancelled) implements ConsumerTarget {
 
-    QueueConsumer newConsumer(QueueState queue, String tag, MessageFilter filter, Object connection) {
+    QueueConsumer newConsumer(QueueState queue, String tag, @Nullable MessageFilter filter, Object connection) {
         ConsumerSpec spec = new ConsumerSpec(
                 queue.name(), tag, false, false, false, 0, ConsumerSpec.CreditMode.LIMIT, 0, false, filter, Map.of());
         return new QueueConsumer(spec, this, queue.loop(), connection);

@@ -259,7 +259,7 @@ public final class JournaledMessages {
             }
         }
         for (int level = 0; level < ready.levels(); level++) {
-            if (ready.paged(level) != null) {
+            if (ready.findPaged(level) != null) {
                 ready.paged(level).findPositions(candidate, lowest, highest, found);
             }
         }
@@ -282,7 +282,7 @@ public final class JournaledMessages {
             }
         }
         for (int level = 0; level < ready.levels(); level++) {
-            if (ready.paged(level) != null) {
+            if (ready.findPaged(level) != null) {
                 ready.paged(level).move(lowest, highest, relocation, (from, to, share) -> {
                     moved.onMoved(from, to, share);
                     Integer paged = failedTransient.remove(from);

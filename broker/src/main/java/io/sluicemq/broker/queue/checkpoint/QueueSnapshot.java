@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.checkpoint;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.IndexBlockCodec;
 import io.sluicemq.broker.queue.index.PagedIndex;
@@ -13,6 +15,7 @@ import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A point-in-time view of a queue's journaled messages, encoded as checkpoint sections on the queue's loop.
@@ -44,7 +47,7 @@ public final class QueueSnapshot {
     private static final class PrioritySnapshot {
         private final int number;
         private List<ResidentEntry> residents = new ArrayList<>();
-        private PagedIndex.IndexSnapshot index;
+        private PagedIndex.@Nullable IndexSnapshot index;
         private long firstPagedSequence = Long.MAX_VALUE;
         private int next;
 
@@ -56,7 +59,7 @@ public final class QueueSnapshot {
                 before++;
             }
             if (before < residents.size()) {
-                index.merge(residents.subList(before, residents.size()));
+                requireNonNull(index).merge(residents.subList(before, residents.size()));
                 residents = residents.subList(0, before);
             }
         }
@@ -172,7 +175,7 @@ public final class QueueSnapshot {
             if (at.next < at.residents.size() || at.index != null) {
                 return true;
             }
-        } else if (at.index.encodeNext(out)) {
+        } else if (requireNonNull(at.index).encodeNext(out)) {
             return true;
         }
         level++;

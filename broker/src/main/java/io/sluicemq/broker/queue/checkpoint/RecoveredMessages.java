@@ -19,6 +19,7 @@ import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
 import org.agrona.collections.LongHashSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Collects a queue's messages from the checkpoint and the journal replay, on the recovery thread. Removals are applied
@@ -37,7 +38,7 @@ public final class RecoveredMessages {
     private final LongHashSet possibleDuplicates = new LongHashSet();
     private Map<Long, Integer> failed = new HashMap<>();
     private long deliveredUpTo = QueueEntry.NOT_JOURNALED;
-    private RecoveredTransfers transfers;
+    private @Nullable RecoveredTransfers transfers;
     private Map<Long, MessageCapacityCharge> charges = Map.of();
     private final Map<Long, DeadLetterMark> deadLetterMarks = new HashMap<>(0);
     private final List<RecoveredDeadLetter> deadLetters = new ArrayList<>(0);
@@ -183,7 +184,8 @@ public final class RecoveredMessages {
             holds.byBranch().clear();
         } else if (transfers != null) {
             transfers.finish(position -> finalPosition(position, moves));
-            markDue(moves, position -> transfers.at(position) != null);
+            RecoveredTransfers inDoubt = transfers;
+            markDue(moves, position -> inDoubt.at(position) != null);
         }
         if (!holds.byBranch().isEmpty()) {
             holds.finish(position -> finalPosition(position, moves));
@@ -259,7 +261,7 @@ public final class RecoveredMessages {
     }
 
     /** @param mark null for a message that was deleted with its queue */
-    private void addDeadLetter(ScheduledMessage entry, DeadLetterMark mark, RecordRetainer out) {
+    private void addDeadLetter(ScheduledMessage entry, @Nullable DeadLetterMark mark, RecordRetainer out) {
         if (mark != null) {
             out.retain(entry.location, entry.share);
             deadLetters.add(new RecoveredDeadLetter(entry, mark));
@@ -290,7 +292,7 @@ public final class RecoveredMessages {
 
     public interface ChargeLookup {
         /** Returns a message's charge to its topic or exchange, or null. */
-        MessageCapacityCharge chargeOf(long position, int sizeBytes);
+        @Nullable MessageCapacityCharge chargeOf(long position, int sizeBytes);
     }
 
     /** Looks up each message's charge. Call after {@link #finish}. */
@@ -322,7 +324,7 @@ public final class RecoveredMessages {
         }
     }
 
-    public PagedIndex level(int level) {
+    public @Nullable PagedIndex level(int level) {
         return levels[level];
     }
 
@@ -358,7 +360,7 @@ public final class RecoveredMessages {
     }
 
     /** Returns null if no link has numbered a message. */
-    public RecoveredTransfers transfers() {
+    public @Nullable RecoveredTransfers transfers() {
         return transfers;
     }
 

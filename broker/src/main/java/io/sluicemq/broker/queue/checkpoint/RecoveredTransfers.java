@@ -6,6 +6,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.LongUnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /** Collects a queue's in-doubt messages during recovery: those that were numbered and neither removed nor released. */
 public final class RecoveredTransfers {
@@ -46,7 +47,7 @@ public final class RecoveredTransfers {
     }
 
     /** Returns null unless the message at this position is in doubt. */
-    public InDoubt at(long position) {
+    public @Nullable InDoubt at(long position) {
         return byPosition.get(position);
     }
 

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.consumer;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
@@ -7,6 +9,7 @@ import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.HashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Assigns message groups to consumers. A group stays with one consumer, in order, until that consumer has ended and its
@@ -24,19 +27,26 @@ public final class MessageGroups {
     private static final int FEW_BUCKETS = 32;
 
     private static final long BUCKETS_BYTES = 8L * BUCKETS;
+    private static final @Nullable QueueConsumer[] NO_OWNERS = {};
+    private static final int[] NO_COUNTS = {};
 
     private final QueueConsumers consumers;
     private final Quota memory;
-    private QueueConsumer[] owners;
-    private int[] unsettled;
+    /** Empty until the first delivery of a grouped message. */
+    private @Nullable QueueConsumer[] owners = NO_OWNERS;
+    private int[] unsettled = NO_COUNTS;
     /** Number of resident ready messages that belong to a group. */
     private int readyMessages;
     /** The number of messages in a redelivery delay, by group; null if there are none. */
-    private Map<String, Integer> delayed;
+    private @Nullable Map<String, Integer> delayed;
 
     public MessageGroups(QueueConsumers consumers, Quota topologyMemory) {
         this.memory = topologyMemory;
         this.consumers = consumers;
+    }
+
+    private int bucket(QueueEntry grouped) {
+        return bucket(requireNonNull(grouped.group()));
     }
 
     private int bucket(String group) {
@@ -71,7 +81,7 @@ public final class MessageGroups {
     /** Returns the {@link MessageFilter#cost} of {@link #accepts}. */
     public long cost(QueueConsumer consumer, QueueEntry entry) {
         String group = entry.group();
-        QueueConsumer owner = owners == null || group == null ? null : owners[bucket(group)];
+        QueueConsumer owner = owners.length == 0 || group == null ? null : owners[bucket(group)];
         return consumer.matchCost(entry) + (owner == null || owner == consumer ? 0 : owner.matchCost(entry));
     }
 
@@ -90,8 +100,9 @@ public final class MessageGroups {
     }
 
     /** Resumes a group, which may be null, once all its delayed messages are requeued. */
-    public void onDelayEnded(String group) {
-        if (group != null && delayed.computeIfPresent(group, (name, count) -> count == 1 ? null : count - 1) == null) {
+    public void onDelayEnded(@Nullable String group) {
+        if (group != null && delayed != null
+                && delayed.computeIfPresent(group, (name, count) -> count == 1 ? null : count - 1) == null) {
             if (delayed.isEmpty()) {
                 delayed = null;
             }
@@ -103,10 +114,10 @@ public final class MessageGroups {
         if (delayed != null && delayed.containsKey(entry.group())) {
             return false;
         }
-        if (owners == null) {
+        if (owners.length == 0) {
             return true;
         }
-        QueueConsumer owner = owners[bucket(entry.group())];
+        QueueConsumer owner = owners[bucket(entry)];
         return owner == null || owner == consumer || !owner.hasEnded() && !owner.matches(entry);
     }
 
@@ -115,8 +126,8 @@ public final class MessageGroups {
      * first obtain shared credit, assigns the group to it and returns null; otherwise the consumer whose credit arrives
      * first would own every group.
      */
-    public QueueConsumer chooseConsumer(QueueEntry entry, QueueConsumer consumer) {
-        if (entry.group() == null || owners != null && owners[bucket(entry.group())] != null) {
+    public @Nullable QueueConsumer chooseConsumer(QueueEntry entry, QueueConsumer consumer) {
+        if (entry.group() == null || owners.length > 0 && owners[bucket(entry)] != null) {
             return consumer;
         }
         QueueConsumer chosen = consumer;
@@ -134,7 +145,7 @@ public final class MessageGroups {
             }
         }
         if (chosen != consumer && !chosen.canTake()) {
-            owners[bucket(entry.group())] = chosen;
+            owners[bucket(entry)] = chosen;
             chosen.groups++;
             chosen.mayMatch = true;
             return null;
@@ -147,11 +158,12 @@ public final class MessageGroups {
                 || consumer.isPresettled() && entry.queue.options().sharedGroups()) {
             return;
         }
-        if (owners == null) {
-            owners = new QueueConsumer[memory.tryAcquire(BUCKETS_BYTES, memory.limit() / 4) ? BUCKETS : FEW_BUCKETS];
+        if (owners.length == 0) {
+            owners = new @Nullable QueueConsumer[memory.tryAcquire(BUCKETS_BYTES, memory.limit() / 4)
+                    ? BUCKETS : FEW_BUCKETS];
             unsettled = new int[owners.length];
         }
-        int bucket = bucket(entry.group());
+        int bucket = bucket(entry);
         if (owners[bucket] == null) {
             owners[bucket] = consumer;
             consumer.groups++;
@@ -164,7 +176,7 @@ public final class MessageGroups {
 
     public void onSettled(QueueEntry entry, QueueConsumer consumer) {
         entry.inGroup = false;
-        int bucket = bucket(entry.group());
+        int bucket = bucket(entry);
         unsettled[bucket]--;
         if (unsettled[bucket] == 0 && (consumer.hasEnded() || entry.queue.options().sharedGroups())) {
             consumer.groups--;
@@ -175,16 +187,13 @@ public final class MessageGroups {
 
     /** Call once, when the queue is deleted. */
     public void close() {
-        if (owners != null && owners.length == BUCKETS) {
+        if (owners.length == BUCKETS) {
             memory.release(BUCKETS_BYTES);
         }
     }
 
     /** Frees the consumer's buckets that have no unsettled messages. */
     public void onConsumerEnded(QueueConsumer consumer) {
-        if (owners == null) {
-            return;
-        }
         boolean freed = false;
         for (int bucket = 0; bucket < owners.length; bucket++) {
             if (owners[bucket] == consumer && unsettled[bucket] == 0) {

@@ -7,6 +7,7 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A queue's consumers and their dispatch order: highest priority first, round-robin within a priority, or only the
@@ -27,7 +28,7 @@ public final class QueueConsumers {
     private final boolean singleActive;
     private final List<QueueConsumer> all = new ArrayList<>();
     private final List<PriorityRotation> rotations = new ArrayList<>(1);
-    private QueueConsumer active;
+    private @Nullable QueueConsumer active;
     /** Index after the consumer served last; filtering consumers rejoin the rotation from here. */
     private int roundRobinStart;
     private int filtering;
@@ -107,7 +108,7 @@ public final class QueueConsumers {
     }
 
     /** Returns the single active consumer, or null. */
-    public QueueConsumer active() {
+    public @Nullable QueueConsumer active() {
         return active;
     }
 
@@ -272,7 +273,7 @@ public final class QueueConsumers {
     }
 
     /** Removes and returns the next consumer that can take a message, optionally only a filtering one; or null. */
-    public QueueConsumer next(boolean filtering) {
+    public @Nullable QueueConsumer next(boolean filtering) {
         for (int i = 0; i < rotations.size(); i++) {
             ArrayDeque<QueueConsumer> available = rotations.get(i).available;
             for (int remaining = available.size(); remaining > 0; remaining--) {

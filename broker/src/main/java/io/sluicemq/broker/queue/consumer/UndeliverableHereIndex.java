@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.consumer;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -8,6 +10,7 @@ import io.sluicemq.broker.queue.index.ReadyMessages;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Records which messages must not be redelivered to which consumers (AMQP 1.0 {@code undeliverable-here}). A mark
@@ -49,7 +52,7 @@ public final class UndeliverableHereIndex {
     }
 
     public void onRemoved(QueueEntry entry) {
-        release(entry.refusedBy);
+        release(requireNonNull(entry.refusedBy));
         entry.refusedBy = null;
     }
 
@@ -67,7 +70,7 @@ public final class UndeliverableHereIndex {
     }
 
     /** Returns the consumers that refused the paged message at this location or pinned key; null if none. */
-    public QueueConsumer[] of(long location) {
+    public QueueConsumer @Nullable [] of(long location) {
         return paged.isEmpty() ? null : paged.get(PagedIndex.position(location));
     }
 
@@ -108,7 +111,7 @@ public final class UndeliverableHereIndex {
         for (int level = 0; level < ready.levels(); level++) {
             ready.forEachResident(level, entry -> {
                 if (entry.isRefusedBy(consumer)) {
-                    QueueConsumer[] live = live(entry.refusedBy);
+                    QueueConsumer[] live = live(requireNonNull(entry.refusedBy));
                     entry.refusedBy = live.length == 0 ? null : live;
                 }
             });

@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.context;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
+import org.jspecify.annotations.Nullable;
 
 /** Receives the messages that one queue dead-letters. Called on the queue's loop. */
 public interface DeadLetterSink {
@@ -15,8 +16,8 @@ public interface DeadLetterSink {
      * @param completion has one obligation met when the move is durable; may be null
      */
     void deadLetter(
-            Message message, DeadLetterEvent.Reason reason, String description, long position, int share,
-            Completion completion);
+            Message message, DeadLetterEvent.Reason reason, @Nullable String description, long position, int share,
+            @Nullable Completion completion);
 
     /** Returns whether dead letters are waiting for capacity, so that deferrable ones should not be created. */
     boolean hasBlockedDeadLetters();

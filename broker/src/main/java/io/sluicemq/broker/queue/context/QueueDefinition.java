@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.context;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The properties of a queue that are fixed when it is declared or recovered.
@@ -13,4 +14,5 @@ import io.sluicemq.broker.queue.options.QueueOptions;
  * @param owner the connection that has exclusive use of the queue or whose close deletes it; may be null
  */
 public record QueueDefinition(
-        QueueSpec spec, QueueOptions options, long id, boolean durable, Object owner, CapacityAccount account) {}
+        QueueSpec spec, QueueOptions options, long id, boolean durable, @Nullable Object owner,
+        CapacityAccount account) {}

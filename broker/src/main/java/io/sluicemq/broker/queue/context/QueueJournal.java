@@ -6,6 +6,7 @@ import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import java.io.IOException;
+import org.jspecify.annotations.Nullable;
 
 /** One queue's access to the journal. Called on the queue's loop, and only if the broker has a journal. */
 public interface QueueJournal {
@@ -17,10 +18,10 @@ public interface QueueJournal {
     long TOO_LARGE = -2;
 
     /** Records a removal. {@code completion}, if not null, has one obligation met when the removal is durable. */
-    void recordRemoval(long position, int share, Completion completion);
+    void recordRemoval(long position, int share, @Nullable Completion completion);
 
     /** Like {@link #recordRemoval}, for a removal already covered by a commit or queue deletion record. */
-    void releaseRecord(long position, int share, Completion completion);
+    void releaseRecord(long position, int share, @Nullable Completion completion);
 
     /** Removes all messages in the index. */
     void discard(PagedIndex messages, boolean queueDeleted);
@@ -61,7 +62,7 @@ public interface QueueJournal {
         void onMessage(Message message);
 
         /** Reports how many messages were read; {@code failure} is why the next was not, or null. */
-        void onComplete(int messages, IOException failure);
+        void onComplete(int messages, @Nullable IOException failure);
     }
 
     void recordTransfers(BridgeRecord.Transfers transfers);

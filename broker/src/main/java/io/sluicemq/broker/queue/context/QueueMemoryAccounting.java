@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.context;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
+import org.jspecify.annotations.Nullable;
 
 /** Counts the message memory that queues use, and tells them when to page. Called on the queue's loop. */
 public interface QueueMemoryAccounting {
@@ -37,7 +38,7 @@ public interface QueueMemoryAccounting {
      * @param client the identity of the receiving connection; null if the hold ends without its help
      * @param retained whether the queue {@linkplain #retain retains} the message meanwhile
      */
-    OutputHold holdOutput(Object client, Message message, boolean retained);
+    OutputHold holdOutput(@Nullable Object client, Message message, boolean retained);
 
     UnackedAllowance.Pool unackedPool();
 }

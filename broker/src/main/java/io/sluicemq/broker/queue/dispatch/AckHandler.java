@@ -13,6 +13,7 @@ import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Applies the outcome of each delivery: removes, dead-letters or requeues the message. A delivery is counted until it
@@ -43,9 +44,9 @@ public final class AckHandler {
     }
 
     /** Applies an outcome and returns whether the message was requeued. The caller must dispatch afterwards. */
-    public boolean settle(QueueEntry entry, Outcome requested, Completion completion, boolean committed) {
+    public boolean settle(QueueEntry entry, Outcome requested, @Nullable Completion completion, boolean committed) {
         Outcome outcome = requested == Outcome.POISONED ? poisonOutcome(entry) : requested;
-        QueueConsumer consumer = entry.consumer;
+        QueueConsumer consumer = entry.assignedConsumer();
         consumer.onSettled(entry.message.sizeBytes());
         dispatcher.onSettled(entry);
         queue.unacked.remove(entry);
@@ -158,7 +159,7 @@ public final class AckHandler {
     }
 
     /** Counts a failed delivery; at the delivery limit, dead-letters the message and returns false. */
-    private boolean countFailure(QueueEntry entry, Completion completion) {
+    private boolean countFailure(QueueEntry entry, @Nullable Completion completion) {
         entry.redelivered = true;
         entry.deliveryCount = Math.min(entry.deliveryCount + 1, MAX_DELIVERY_COUNT);
         QueueOptions options = queue.options();

@@ -8,6 +8,7 @@ import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.IdentityHashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Accounts for the memory that a queue's consumers keep in use and that paging cannot free: deliveries that have not
@@ -19,7 +20,7 @@ final class ConsumerMemoryTracker {
     private final QueueState queue;
     private final Runnable dispatch;
     /** By connection, so that gets and resubscriptions do not evade the limit. Null until first needed. */
-    private Map<Object, UnackedAllowance> allowances;
+    private @Nullable Map<Object, UnackedAllowance> allowances;
 
     ConsumerMemoryTracker(QueueState queue, Runnable dispatch) {
         this.queue = queue;
@@ -81,7 +82,7 @@ final class ConsumerMemoryTracker {
     void onSettled(QueueConsumer consumer, Message message) {
         if (consumer.allowance != null) {
             consumer.allowance.remove(message);
-            removeIfUnused(consumer);
+            removeIfUnused(consumer, consumer.allowance);
         }
     }
 
@@ -89,14 +90,14 @@ final class ConsumerMemoryTracker {
     void onEnded(QueueConsumer consumer) {
         if (consumer.allowance != null) {
             consumer.allowance.consumers--;
-            removeIfUnused(consumer);
+            removeIfUnused(consumer, consumer.allowance);
         }
         consumer.unsent.releaseUpTo(Long.MAX_VALUE);
         updateInFlight(consumer);
     }
 
-    private void removeIfUnused(QueueConsumer consumer) {
-        if (consumer.allowance.consumers == 0 && consumer.allowance.messages() == 0) {
+    private void removeIfUnused(QueueConsumer consumer, UnackedAllowance allowance) {
+        if (allowances != null && allowance.consumers == 0 && allowance.messages() == 0) {
             allowances.remove(consumer.client());
         }
     }

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.dispatch;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
@@ -9,6 +11,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.SequencedMap;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reports consumers that leave a delivery unsettled for too long. Only consumers that have both a timeout and unsettled
@@ -26,7 +29,7 @@ public final class ConsumerTimeoutMonitor {
     /** Not positive if the queue has no timeout. */
     private long queueTimeoutMillis;
     /** Null until a delivery has a timeout. */
-    private Map<QueueConsumer, TrackedConsumer> tracked;
+    private @Nullable Map<QueueConsumer, TrackedConsumer> tracked;
 
     public ConsumerTimeoutMonitor(QueueState queue) {
         this.queue = queue;
@@ -45,7 +48,7 @@ public final class ConsumerTimeoutMonitor {
     }
 
     public void onDispatched(QueueEntry entry) {
-        QueueConsumer consumer = entry.consumer;
+        QueueConsumer consumer = entry.assignedConsumer();
         if (timeoutMillis(consumer) <= 0 || consumer.isPresettled() || !consumer.isLocal() || consumer.isAdmin()) {
             return;
         }
@@ -63,7 +66,7 @@ public final class ConsumerTimeoutMonitor {
         }
         if (owner.dispatchNanos.isEmpty()) {
             owner.timer.cancel();
-            tracked.remove(entry.consumer);
+            requireNonNull(tracked).remove(entry.consumer);
         }
         queue.memory.adjust(-ENTRY_BYTES);
     }
@@ -90,7 +93,7 @@ public final class ConsumerTimeoutMonitor {
         private void check() {
             long millis = timeoutMillis(consumer);
             if (millis <= 0 || queue.isRemoved()) {
-                tracked.remove(consumer);
+                requireNonNull(tracked).remove(consumer);
                 queue.memory.adjust(-ENTRY_BYTES * dispatchNanos.size());
                 return;
             }

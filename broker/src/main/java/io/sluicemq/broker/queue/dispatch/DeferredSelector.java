@@ -1,11 +1,14 @@
 package io.sluicemq.broker.queue.dispatch;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.pending.QueueState;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Applies a subscription's selector at the head of its queue, to the messages for which it was too expensive during
@@ -34,7 +37,7 @@ final class DeferredSelector {
     }
 
     /** Removes messages until the first one matches and returns it; null if none is resident, or while waiting. */
-    QueueEntry firstMatch() {
+    @Nullable QueueEntry firstMatch() {
         for (QueueEntry entry = queue.ready.first(); entry != null && !waiting; entry = queue.ready.first()) {
             long cost = queue.options().deferredCost(entry.message);
             if (cost == 0 || queue.ready.level(entry) == matchedLevel && entry.sequence == matchedSequence) {
@@ -51,7 +54,7 @@ final class DeferredSelector {
                 entry.refusal = "the selector exceeds the matching work limit";
                 queue.dequeue.evict(entry, DeadLetterEvent.Reason.REJECTED);
             } else if (pay(cost)) {
-                if (queue.options().filter().matches(entry.message)) {
+                if (requireNonNull(queue.options().filter()).matches(entry.message)) {
                     return markMatched(entry);
                 }
                 queue.dequeue.discard(entry, RemovalReason.FILTERED);

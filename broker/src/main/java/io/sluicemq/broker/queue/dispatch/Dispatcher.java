@@ -9,6 +9,7 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Dispatches a queue's ready messages to consumers, browsers and gets, and completes drain requests. Dispatch stops
@@ -25,7 +26,7 @@ public final class Dispatcher {
     private final ConsumerDrainTracker drains = new ConsumerDrainTracker(this);
     private final ConsumerMemoryTracker consumerMemory;
     /** Null if the queue has no selector. */
-    private final DeferredSelector selector;
+    private final @Nullable DeferredSelector selector;
 
     private final SelectorScanner scanner;
     private final QueuePager pager;
@@ -143,7 +144,7 @@ public final class Dispatcher {
         return true;
     }
 
-    private QueueEntry head() {
+    private @Nullable QueueEntry head() {
         return selector == null ? queue.ready.first() : selector.firstMatch();
     }
 
@@ -152,7 +153,7 @@ public final class Dispatcher {
         return selector != null && selector.isWaiting();
     }
 
-    QueueEntry nextUnexpired() {
+    @Nullable QueueEntry nextUnexpired() {
         QueueEntry entry = head();
         if (queue.pending.hasExpiring()) {
             long now = queue.loop().currentTimeMillis();
@@ -164,7 +165,7 @@ public final class Dispatcher {
         return entry;
     }
 
-    QueueEntry nextFor(QueueConsumer consumer) {
+    @Nullable QueueEntry nextFor(QueueConsumer consumer) {
         QueueEntry entry = scanner.next(consumer);
         if (queue.pending.hasExpiring()) {
             long now = queue.loop().currentTimeMillis();
@@ -246,7 +247,7 @@ public final class Dispatcher {
             queue.dequeue.removePresettled(entry);
             consumerMemory.updateInFlight(consumer);
         } else {
-            awaitAck(entry);
+            awaitAck(entry, consumer);
         }
         queue.expiryIndex.onRemoved(entry);
         queue.onDispatched(entry);
@@ -257,8 +258,8 @@ public final class Dispatcher {
         }
     }
 
-    private void awaitAck(QueueEntry entry) {
-        entry.slot = entry.consumer.writtenBytes() + entry.consumer.unwrittenBytes();
+    private void awaitAck(QueueEntry entry, QueueConsumer consumer) {
+        entry.slot = consumer.writtenBytes() + consumer.unwrittenBytes();
         queue.unacked.add(entry);
         queue.counters().add(Counter.UNSETTLED_MESSAGES, 1);
         if (entry.isJournaled() && queue.journaled.onDelivered(entry)) {
@@ -415,7 +416,7 @@ public final class Dispatcher {
     }
 
     void onSettled(QueueEntry entry) {
-        consumerMemory.onSettled(entry.consumer, entry.message);
+        consumerMemory.onSettled(entry.assignedConsumer(), entry.message);
     }
 
     public void onConsumerEnded(QueueConsumer consumer) {
@@ -441,7 +442,7 @@ public final class Dispatcher {
      * @param pageInTarget the page-in count that covers all messages present when the drain began
      * @param ends for a filtering consumer, each level's next sequence number at that time; otherwise null
      */
-    boolean isDrained(QueueConsumer consumer, long pageInTarget, long[] ends) {
+    boolean isDrained(QueueConsumer consumer, long pageInTarget, long @Nullable [] ends) {
         if (queue.isRemoved()) {
             return true;
         }

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.dispatch;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -11,6 +13,7 @@ import java.util.List;
 import java.util.PriorityQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Holds a queue's failed messages until their redelivery delay ends or they expire, then requeues them at their
@@ -39,11 +42,11 @@ public final class RedeliveryScheduler {
     private final QueueState queue;
     private final Consumer<QueueEntry> requeue;
     /** Null while no message is delayed. */
-    private PriorityQueue<DelayedEntry> heap;
+    private @Nullable PriorityQueue<DelayedEntry> heap;
     /** Null until first needed. */
-    private UnackedAllowance allowance;
+    private @Nullable UnackedAllowance allowance;
 
-    private Loop.Timer timer;
+    private Loop.@Nullable Timer timer;
     private long sizeBytes;
 
     RedeliveryScheduler(QueueState queue, Consumer<QueueEntry> requeue) {
@@ -95,7 +98,7 @@ public final class RedeliveryScheduler {
             long ttlMillis = Math.max(0, entry.expiresAtMillis - queue.loop().currentTimeMillis()) + 1;
             waitNanos = Math.min(waitNanos, TimeUnit.MILLISECONDS.toNanos(ttlMillis));
         }
-        heap.add(new DelayedEntry(entry, failedAtNanos, now + waitNanos));
+        requireNonNull(heap).add(new DelayedEntry(entry, failedAtNanos, now + waitNanos));
     }
 
     /** Applies the queue's current back-off to the messages that are already delayed. */
@@ -124,7 +127,7 @@ public final class RedeliveryScheduler {
     }
 
     private long nanosUntilDue() {
-        return heap.peek().dueNanos - queue.loop().nanoTime();
+        return requireNonNull(heap).peek().dueNanos - queue.loop().nanoTime();
     }
 
     private void requeueDue() {
@@ -137,13 +140,13 @@ public final class RedeliveryScheduler {
     }
 
     private void requeueFirst() {
-        QueueEntry entry = heap.remove().entry;
+        QueueEntry entry = requireNonNull(heap).remove().entry;
         if (heap.isEmpty()) {
             heap = null;
         }
         String group = entry.group();
         queue.unacked.remove(entry);
-        allowance.remove(entry.message);
+        requireNonNull(allowance).remove(entry.message);
         sizeBytes -= entry.message.sizeBytes();
         queue.counters().add(Counter.DELAYED_MESSAGES, -1);
         requeue.accept(entry);

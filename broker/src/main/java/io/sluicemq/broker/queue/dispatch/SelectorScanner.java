@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds messages for filtering consumers and browsers, first in memory, then by reading paged messages in batches.
@@ -44,7 +45,7 @@ final class SelectorScanner {
     private List<QueueConsumer> yielded = new ArrayList<>(0);
     private int scanBudget = MAX_SCANNED;
     /** The batch being read or offered; null if none. */
-    private ScanBatch batch;
+    private @Nullable ScanBatch batch;
     private long reads;
 
     SelectorScanner(QueueState queue, QueuePager pager, Dispatcher dispatcher) {
@@ -80,7 +81,7 @@ final class SelectorScanner {
     }
 
     /** Returns the next resident match; null if there is none or the consumer must first await a read. */
-    QueueEntry next(QueueConsumer consumer) {
+    @Nullable QueueEntry next(QueueConsumer consumer) {
         ConsumerCursor cursor = consumer.cursor();
         stopWaiting(consumer);
         for (int level = ready.highest(); level >= 0 && !cursor.yielded; level--) {
@@ -152,7 +153,7 @@ final class SelectorScanner {
         }
     }
 
-    private QueueEntry nextRequeued(QueueConsumer consumer, ConsumerCursor cursor, int level) {
+    private @Nullable QueueEntry nextRequeued(QueueConsumer consumer, ConsumerCursor cursor, int level) {
         long sequence = cursor.firstRequeued(level);
         while (sequence != Long.MAX_VALUE) {
             QueueEntry entry = ready.find(level, sequence);
@@ -207,7 +208,7 @@ final class SelectorScanner {
     }
 
     /** Offers a new message to caught-up consumers, saving them a read; returns the one that takes it, or null. */
-    QueueConsumer findReceiver(QueueEntry entry, int level, QueueConsumers consumers) {
+    @Nullable QueueConsumer findReceiver(QueueEntry entry, int level, QueueConsumers consumers) {
         QueueConsumer receiver = null;
         for (int i = 0; i < consumers.size(); i++) {
             QueueConsumer consumer = consumers.roundRobin(i);
@@ -241,7 +242,7 @@ final class SelectorScanner {
         return consumer.filters() && !consumer.isScanPending() && consumer.cursor().next(level) == sequence;
     }
 
-    private static boolean isOutranked(QueueConsumer consumer, QueueConsumer receiver) {
+    private static boolean isOutranked(QueueConsumer consumer, @Nullable QueueConsumer receiver) {
         return receiver != null && !consumer.browses() && consumer.rank() <= receiver.rank();
     }
 
@@ -333,7 +334,7 @@ final class SelectorScanner {
         }
 
         @Override
-        public void onComplete(int read, IOException failure) {
+        public void onComplete(int read, @Nullable IOException failure) {
             if (batch != this || queue.isRemoved()) {
                 return; // purged meanwhile
             }
@@ -383,18 +384,18 @@ final class SelectorScanner {
                 Message read = wasRead ? messages.get(next++) : null;
                 if (ready.hasPaged(level) && ready.paged(level).contains(sequences[i])) {
                     PagedIndex index = ready.paged(level);
-                    Message pinned = index.message(sequences[i]);
-                    if (pinned == null && read == null) {
+                    Message message = index.message(sequences[i]) instanceof Message pinned ? pinned : read;
+                    if (message == null) {
                         break; // a pinned message was paged out during the read
                     }
-                    proceed = offer(index, sequences[i], pinned == null ? read : pinned, read);
+                    proceed = offer(index, sequences[i], message, read);
                 }
                 offered = proceed ? i + 1 : i;
             }
         }
 
         /** Offers one message; returns whether any consumer can proceed to the next. */
-        private boolean offer(PagedIndex index, long sequence, Message message, Message read) {
+        private boolean offer(PagedIndex index, long sequence, Message message, @Nullable Message read) {
             long location = index.location(sequence);
             long key = location == PagedIndex.IN_MEMORY ? PagedIndex.pinnedKey(level, sequence) : location;
             QueueEntry probe = pager.mapper().probe(message, sequence, key, index.expiresAt(sequence));

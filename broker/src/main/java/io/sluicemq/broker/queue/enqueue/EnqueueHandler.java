@@ -16,7 +16,9 @@ import io.sluicemq.broker.queue.index.ScheduledMessage;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Adds incoming messages to a queue: dispatches them directly, stores them as resident, paged or scheduled, or rejects
@@ -27,30 +29,30 @@ public final class EnqueueHandler {
 
     private final QueueState queue;
     private final QueueOptions options;
-    private final ScheduledDeliveryHandler scheduled;
-    private final OverflowPolicyHandler overflow;
+    public final ScheduledDeliveryHandler scheduled;
+    public final OverflowPolicyHandler overflow;
     private final Dispatcher dispatcher;
     private final ExpiryScheduler expiry;
     /** Null unless this is a last-value queue. */
-    private final LastValueIndex lastValues;
+    private final @Nullable LastValueIndex lastValues;
 
     private final QueuePager pager;
 
     public EnqueueHandler(
             QueueState queue, QueuePager pager, ExpiryScheduler expiry, Dispatcher dispatcher,
-            ScheduledDeliveryHandler scheduled, OverflowPolicyHandler overflow, LastValueIndex lastValues) {
+            SlowConsumerDetector slowConsumers, @Nullable LastValueIndex lastValues) {
         this.queue = queue;
         this.pager = pager;
         this.expiry = expiry;
         this.dispatcher = dispatcher;
-        this.scheduled = scheduled;
-        this.overflow = overflow;
+        this.scheduled = new ScheduledDeliveryHandler(queue, this);
+        this.overflow = new OverflowPolicyHandler(queue, pager, dispatcher, scheduled, slowConsumers);
         this.lastValues = lastValues;
         this.options = queue.options();
-        scheduled.whenDue(this::onDue, this::onBatchEnd);
     }
 
-    public BrokerError enqueue(Message message, long position, int share, boolean reserved, Producer producer) {
+    public @Nullable BrokerError enqueue(Message message, long position, int share, boolean reserved,
+            @Nullable Producer producer) {
         if (!admit(message, position, share, reserved)) {
             return null;
         }
@@ -93,7 +95,7 @@ public final class EnqueueHandler {
 
     /** Adds a message that is only in the journal, without reading it. */
     private void enqueuePaged(
-            CommittedMessage.Metadata message, MessageCapacityCharge charge, long location, int share,
+            CommittedMessage.Metadata message, @Nullable MessageCapacityCharge charge, long location, int share,
             boolean reserved) {
         boolean fits = overflow.tryCount(message.sizeBytes(), reserved);
         if (!fits || queue.isRemoved() || isExcludedByNoLocal(message.publisher())) {
@@ -136,7 +138,7 @@ public final class EnqueueHandler {
         return true;
     }
 
-    private boolean isExcludedByNoLocal(Object publisher) {
+    private boolean isExcludedByNoLocal(@Nullable Object publisher) {
         return options.noLocal() && queue.owner != null && publisher == queue.owner;
     }
 
@@ -190,7 +192,7 @@ public final class EnqueueHandler {
         }
     }
 
-    private void onDue(ScheduledMessage entry) {
+    void onDue(ScheduledMessage entry) {
         queue.counters().add(Counter.DELAYED_MESSAGES, -1);
         if (entry.message != null) {
             append(entry.message, QueueEntry.NOT_JOURNALED, 0, entry.expiresAtMillis, true);
@@ -200,7 +202,7 @@ public final class EnqueueHandler {
         queue.pending.onAdded(entry.bodyBytes, entry.expiresAtMillis);
     }
 
-    private void onBatchEnd() {
+    void onBatchEnd() {
         if (!queue.isRemoved()) {
             expiry.trackPaged();
             dispatcher.dispatchNew();

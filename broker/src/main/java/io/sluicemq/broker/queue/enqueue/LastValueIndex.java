@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.enqueue;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
@@ -16,6 +18,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps at most one ready message per key in a last-value queue. The index refers to messages by sequence number, so
@@ -119,7 +122,8 @@ public final class LastValueIndex {
     }
 
     private void index(Message message, int level, long sequence, long location, boolean newest) {
-        DuplicateId key = DuplicateId.ofHeader(message.format().selectorValue(message, queue.options().lastValueKey()));
+        String header = requireNonNull(queue.options().lastValueKey());
+        DuplicateId key = DuplicateId.ofHeader(message.format().selectorValue(message, header));
         Value value = new Value(level, sequence, message.publishedMillis(), location);
         // A message that the queue's selector may still discard must not replace another.
         if (key == null || !isReady(value) || queue.options().deferredCost(message) > 0) {
@@ -142,7 +146,8 @@ public final class LastValueIndex {
         if (isPaged(value.level, value.sequence)) {
             pager.remover().drop(value.level, value.sequence, RemovalReason.REPLACED);
         } else {
-            queue.dequeue.discard(queue.ready.find(value.level, value.sequence), RemovalReason.REPLACED);
+            queue.dequeue.discard(requireNonNull(queue.ready.find(value.level, value.sequence)),
+                    RemovalReason.REPLACED);
         }
     }
 
@@ -159,13 +164,13 @@ public final class LastValueIndex {
         void start() {
             long bytes = 0;
             for (; next < range.from + sequences.length && (bytes == 0 || bytes < pager.scanBytes()); next++) {
-                PagedIndex paged = queue.ready.paged(level);
-                if (!isPaged(level, next)) {
+                PagedIndex paged = queue.ready.findPaged(level);
+                if (paged == null || !isPaged(level, next)) {
                     if (queue.ready.find(level, next) instanceof QueueEntry entry) {
                         index(entry.message, level, next, entry.position, false);
                     }
-                } else if (paged.location(next) == PagedIndex.IN_MEMORY) {
-                    index(paged.message(next), level, next, PagedIndex.IN_MEMORY, false);
+                } else if (paged.message(next) instanceof Message pinned) {
+                    index(pinned, level, next, PagedIndex.IN_MEMORY, false);
                 } else {
                     sequences[count] = next;
                     positions[count++] = PagedIndex.position(paged.location(next));
@@ -185,7 +190,7 @@ public final class LastValueIndex {
         }
 
         @Override
-        public void onComplete(int read, IOException failure) {
+        public void onComplete(int read, @Nullable IOException failure) {
             for (int i = 0; i < read; i++) {
                 index(messages.get(i), level, sequences[i], positions[i], false);
             }

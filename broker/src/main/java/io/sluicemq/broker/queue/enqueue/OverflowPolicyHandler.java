@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.enqueue;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
@@ -15,6 +17,7 @@ import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Enforces a queue's length limit and the {@code ring} policy of its address, by rejecting new messages or dropping the
@@ -37,12 +40,12 @@ public final class OverflowPolicyHandler {
     private final SlowConsumerDetector slowConsumers;
     private boolean dropScheduled;
     /** The body bytes that each waiter needs under the length limit; null if there is no waiter. */
-    private Map<Runnable, Integer> capacityWaiters;
+    private @Nullable Map<Runnable, Integer> capacityWaiters;
     private boolean wakeupScheduled;
 
     private final QueuePager pager;
 
-    public OverflowPolicyHandler(
+    OverflowPolicyHandler(
             QueueState queue, QueuePager pager, Dispatcher dispatcher, ScheduledDeliveryHandler scheduled,
             SlowConsumerDetector slowConsumers) {
         this.queue = queue;
@@ -72,11 +75,11 @@ public final class OverflowPolicyHandler {
     }
 
     /** Returns the error if the length limit rejects the message, otherwise null. */
-    BrokerError rejection(Message message) {
+    @Nullable BrokerError rejection(Message message) {
         return rejection(1, message.body().length);
     }
 
-    private BrokerError rejection(int messages, long bodyBytes) {
+    private @Nullable BrokerError rejection(int messages, long bodyBytes) {
         if (!limit.rejects()) {
             return null;
         }
@@ -86,7 +89,7 @@ public final class OverflowPolicyHandler {
     }
 
     /** Sets capacity aside for a transaction; returns the error, or null on success. */
-    public BrokerError promise(List<CommittedMessage> messages) {
+    public @Nullable BrokerError promise(List<CommittedMessage> messages) {
         BrokerError rejection = rejection(messages.size(), QueueLengthLimit.bodyBytes(messages));
         if (rejection == null && limit.rejects()) {
             limit.promise(messages);
@@ -123,7 +126,7 @@ public final class OverflowPolicyHandler {
 
     private void wakeWaiters() {
         wakeupScheduled = false;
-        Map<Runnable, Integer> waiters = capacityWaiters;
+        Map<Runnable, Integer> waiters = requireNonNull(capacityWaiters);
         capacityWaiters = null;
         waiters.forEach((waiter, bodyBytes) -> {
             if (rejection(1, bodyBytes) == null) {

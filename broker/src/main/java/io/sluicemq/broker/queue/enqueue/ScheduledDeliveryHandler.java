@@ -15,10 +15,10 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.PriorityQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps a queue's scheduled messages until they are due or expire, then appends them to the ready messages in order of
@@ -34,27 +34,21 @@ public final class ScheduledDeliveryHandler {
     private static final int MAX_DUE_PER_ITERATION = 1024;
 
     private final QueueState queue;
-    private Consumer<ScheduledMessage> onDue;
-    private Runnable onBatchEnd;
-    private PriorityQueue<ScheduledMessage> heap;
+    private final EnqueueHandler enqueueHandler;
+    private @Nullable PriorityQueue<ScheduledMessage> heap;
     private long nextArrivalOrder;
     private long sizeBytes;
     private long bodyBytes;
     private long memoryBytes;
     private long residentBytes;
     /** The resident messages that the current page-out has yet to write; null if none is in progress. */
-    private ArrayDeque<ScheduledMessage> pagingOut;
-    private Loop.Timer timer;
+    private @Nullable ArrayDeque<ScheduledMessage> pagingOut;
+    private Loop.@Nullable Timer timer;
     private long timerMillis = QueueEntry.NEVER;
 
-    public ScheduledDeliveryHandler(QueueState queue) {
+    ScheduledDeliveryHandler(QueueState queue, EnqueueHandler enqueueHandler) {
         this.queue = queue;
-    }
-
-    /** Sets the callbacks for each due message and for the end of each batch of them. */
-    void whenDue(Consumer<ScheduledMessage> onDue, Runnable onBatchEnd) {
-        this.onDue = onDue;
-        this.onBatchEnd = onBatchEnd;
+        this.enqueueHandler = enqueueHandler;
     }
 
     public int size() {
@@ -113,28 +107,28 @@ public final class ScheduledDeliveryHandler {
 
     /** Pages out the resident messages within the budget; returns whether it finished. */
     public boolean pageOut(PageOutBudget budget) {
-        if (pagingOut == null && needsPageOut()) {
+        if (pagingOut == null && heap != null && needsPageOut()) {
             pagingOut = new ArrayDeque<>(heap.stream().filter(entry -> entry.message != null).toList());
         }
         while (pagingOut != null && !pagingOut.isEmpty() && canPage()) {
             if (budget.isExhausted()) {
                 return false;
             }
-            writeNext(budget);
+            writeNext(pagingOut, budget);
         }
         pagingOut = null;
         return true;
     }
 
-    private void writeNext(PageOutBudget budget) {
-        ScheduledMessage entry = pagingOut.removeLast();
+    private void writeNext(ArrayDeque<ScheduledMessage> remaining, PageOutBudget budget) {
+        ScheduledMessage entry = remaining.removeLast();
         Message message = entry.message;
         if (message == null) {
             return; // it became due meanwhile
         }
         long position = queue.journal.writeTransient(message);
         if (position == QueueJournal.JOURNAL_FULL) {
-            pagingOut.addLast(entry);
+            remaining.addLast(entry);
             budget.onJournalFull();
         } else if (position >= 0) {
             int before = memoryBytes(entry);
@@ -217,10 +211,10 @@ public final class ScheduledDeliveryHandler {
             }
             ScheduledMessage entry = heap.poll();
             onRemoved(entry);
-            onDue.accept(entry);
+            enqueueHandler.onDue(entry);
             entry.message = null; // a page-out in progress must skip it
         }
-        onBatchEnd.run();
+        enqueueHandler.onBatchEnd();
         startTimer();
     }
 

@@ -2,13 +2,15 @@ package io.sluicemq.broker.queue.entry;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
+import org.jspecify.annotations.Nullable;
 
 /** A message that a transaction adds to its queues. It does not change after the commit, so any loop may read it. */
 public interface CommittedMessage {
 
     /** The metadata that a queue needs to index a message without reading it; see {@link Message}. */
     record Metadata(
-            int headerBytes, int bodyBytes, int priority, long ttlMillis, long notBeforeMillis, Object publisher) {
+            int headerBytes, int bodyBytes, int priority, long ttlMillis, long notBeforeMillis,
+            @Nullable Object publisher) {
 
         public static Metadata of(Message message) {
             return new Metadata(
@@ -22,12 +24,12 @@ public interface CommittedMessage {
     }
 
     /** Returns the message, or null if it is paged out. */
-    Message message();
+    @Nullable Message message();
 
     Metadata metadata();
 
     /** Returns the charge to accounts other than those of its queues, or null. */
-    MessageCapacityCharge charge();
+    @Nullable MessageCapacityCharge charge();
 
     /** Returns its paged index location for a queue of this kind; transient only if the message is paged out. */
     long location(boolean journaledQueue);

@@ -3,17 +3,18 @@ package io.sluicemq.broker.queue.entry;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.broker.journal.XaRecord;
+import org.jspecify.annotations.Nullable;
 
 /** One queue's reference to a message that a prepared XA branch sends. Owned by the queue's loop. */
 public final class PreparedSend implements CommittedMessage {
 
-    private final Message message;
+    private final @Nullable Message message;
     private final Metadata metadata;
     private final int share;
     /** A paged index location; changed by compaction. */
     public long location;
 
-    public MessageCapacityCharge charge;
+    public @Nullable MessageCapacityCharge charge;
 
     public PreparedSend(CommittedMessage source, boolean journaledQueue) {
         this.message = source.message();
@@ -37,7 +38,7 @@ public final class PreparedSend implements CommittedMessage {
     }
 
     @Override
-    public Message message() {
+    public @Nullable Message message() {
         return message;
     }
 
@@ -47,7 +48,7 @@ public final class PreparedSend implements CommittedMessage {
     }
 
     @Override
-    public MessageCapacityCharge charge() {
+    public @Nullable MessageCapacityCharge charge() {
         return charge;
     }
 

@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.entry;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
+import org.jspecify.annotations.Nullable;
 
 /** A resident message for one queue that promises capacity outside a transaction. */
 public record PromisedMessage(Message message, long position, int recordShare) implements CommittedMessage {
@@ -17,7 +18,7 @@ public record PromisedMessage(Message message, long position, int recordShare) i
     }
 
     @Override
-    public MessageCapacityCharge charge() {
+    public @Nullable MessageCapacityCharge charge() {
         return message.charge();
     }
 

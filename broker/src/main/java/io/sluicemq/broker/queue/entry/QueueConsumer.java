@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.entry;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
@@ -12,6 +14,7 @@ import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The queue-side state of a consumer, owned by the queue's loop. It can take a message while it is not paused, has
@@ -39,7 +42,7 @@ public final class QueueConsumer {
     private final Object client;
 
     /** Null if it can receive every message. */
-    private final DeliveryConstraint constraint;
+    private final @Nullable DeliveryConstraint constraint;
 
     private boolean skipReported;
     private int credit;
@@ -52,7 +55,7 @@ public final class QueueConsumer {
     private int limitChanges;
     private long windowBytes = WINDOW_BYTES;
     /** Null unless the journal is replicated. */
-    private HeldDeliveries held;
+    private @Nullable HeldDeliveries held;
     /** The part of the window that is unavailable until the next write. */
     private int withheldBytes;
     private long writtenBytes;
@@ -64,13 +67,13 @@ public final class QueueConsumer {
     private long settledMessages;
     private long unsettledBytes;
     /** Null without slow-consumer settings. */
-    public ConsumerActivityListener listener;
+    public @Nullable ConsumerActivityListener listener;
     private boolean stoppedByLimit;
     /** Number of messages marked undeliverable to this consumer. */
     public int refusals;
     /** Number of message group buckets it owns. */
     public int groups;
-    private ConsumerCursor cursor;
+    private @Nullable ConsumerCursor cursor;
     /** For a scanning consumer: whether unscanned messages may exist. */
     public boolean mayMatch = true;
     public boolean inRotation;
@@ -79,10 +82,10 @@ public final class QueueConsumer {
     public final long timeoutMillis;
     public final UnsentDeliveries unsent = new UnsentDeliveries();
     /** Null until its first unacknowledged delivery, and without paging. */
-    public UnackedAllowance allowance;
+    public @Nullable UnackedAllowance allowance;
 
     /** Selects the messages that a link to another broker may take; null for any other consumer. */
-    public Predicate<QueueEntry> linkRule;
+    public @Nullable Predicate<QueueEntry> linkRule;
 
     /** Whether its constraint or link rule has excluded a message. Until then it takes the head of the queue. */
     public boolean scans;
@@ -233,7 +236,7 @@ public final class QueueConsumer {
         return (!spec.noLocal() || message.publisher() != client)
                 && filterCost(entry) <= MessageFilter.MAX_COST
                 && (spec.filter() == null || spec.filter().matches(message))
-                && (queueSelectorCost(entry) == 0 || options.filter().matches(message))
+                && (queueSelectorCost(entry) == 0 || requireNonNull(options.filter()).matches(message))
                 && !entry.isRefusedBy(this)
                 && canReceive(entry)
                 && (linkRule == null || linkRule.test(entry));

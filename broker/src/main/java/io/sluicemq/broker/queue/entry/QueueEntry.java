@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.entry;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
@@ -7,6 +9,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.base.Loop;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One message in one queue. It is owned by the queue's loop while ready and by the consumer's loop from delivery to
@@ -62,12 +65,12 @@ public final class QueueEntry implements Delivery, Runnable {
     /** Whether the commit that acknowledges it has taken over its usage in the queue's account. */
     public boolean capacityTransferred;
     /** Consumers it must not be redelivered to, possibly including ended ones; null if none. */
-    public QueueConsumer[] refusedBy;
+    public QueueConsumer @Nullable [] refusedBy;
     /** Why this or a linked broker refused it, for the dead-letter history; otherwise null. */
-    public String refusal;
+    public @Nullable String refusal;
 
     /** Null while the message is ready or its redelivery is delayed. */
-    public QueueConsumer consumer;
+    public @Nullable QueueConsumer consumer;
     /**
      * Journal position or {@link #NOT_JOURNALED}; changed by compaction. The lowest bit marks the transient record of
      * a message that is or was paged out, as in the paged index.
@@ -76,17 +79,17 @@ public final class QueueEntry implements Delivery, Runnable {
     /** Bytes of its record that this entry accounts for. */
     public int share;
     /** Links in the list of unacknowledged messages. */
-    public QueueEntry previous;
+    public @Nullable QueueEntry previous;
 
-    public QueueEntry next;
+    public @Nullable QueueEntry next;
     /** The consumer's own reference to the message; null once released. */
-    private Message delivered;
+    private @Nullable Message delivered;
 
     private byte state = READY;
     /** An index into {@link #OUTCOMES}; a reference would add 8 bytes to the padded entry. */
     private byte outcome;
 
-    private Completion completion;
+    private @Nullable Completion completion;
     private boolean committed;
     /** Caches the queue's group header, which paging can remove: 0 if unread, −1 if absent, otherwise its hash. */
     private short groupHash;
@@ -113,7 +116,7 @@ public final class QueueEntry implements Delivery, Runnable {
     }
 
     /** Returns the message's group in this queue, or null. */
-    public String group() {
+    public @Nullable String group() {
         String header = queue.options().groupHeader();
         if (header == null) {
             return message.group();
@@ -135,9 +138,14 @@ public final class QueueEntry implements Delivery, Runnable {
         state = DELIVERING;
     }
 
+    /** Returns the consumer of an entry that is being delivered or settled. */
+    public QueueConsumer assignedConsumer() {
+        return requireNonNull(consumer);
+    }
+
     /** Sends an assigned entry to its consumer's loop. */
     public void deliver(Loop loop) {
-        consumer.deliver(loop, this);
+        assignedConsumer().deliver(loop, this);
     }
 
     public void markReady() {
@@ -175,7 +183,7 @@ public final class QueueEntry implements Delivery, Runnable {
         switch (state) {
             case DELIVERING -> {
                 state = DELIVERED;
-                consumer.sink().deliver(this);
+                assignedConsumer().sink().deliver(this);
             }
             case SETTLING -> queue.onSettled(this, OUTCOMES[outcome], completion, committed);
             default -> throw new IllegalStateException("queue entry sent between loops in invalid state " + state);
@@ -193,14 +201,14 @@ public final class QueueEntry implements Delivery, Runnable {
     @Override
     public void releaseMessage() {
         delivered = null;
-        if (consumer.hasEnded()) {
+        if (assignedConsumer().hasEnded()) {
             // Gets and ended consumers report no written bytes, which would otherwise notify the queue.
             queue.loop().execute(queue::onMessageReleased);
         }
     }
 
     @Override
-    public void reloadMessage(Loop caller, Consumer<Message> callback) {
+    public void reloadMessage(Loop caller, Consumer<@Nullable Message> callback) {
         Message current = message;
         if (current.hasContent()) {
             callback.accept(current);
@@ -254,7 +262,7 @@ public final class QueueEntry implements Delivery, Runnable {
 
     @Override
     public boolean settled() {
-        return consumer.isPresettled();
+        return assignedConsumer().isPresettled();
     }
 
     @Override
@@ -269,14 +277,14 @@ public final class QueueEntry implements Delivery, Runnable {
 
     @Override
     @SuppressWarnings("EnumOrdinal") // never leaves this object
-    public void settle(Outcome outcome, Completion completion) {
-        if (state != DELIVERED || consumer.isPresettled()) {
+    public void settle(Outcome outcome, @Nullable Completion completion) {
+        if (state != DELIVERED || assignedConsumer().isPresettled()) {
             throw new IllegalStateException("delivery is already settled");
         }
         this.outcome = (byte) outcome.ordinal();
         this.completion = completion;
         state = SETTLING;
-        consumer.clientLoop().send(queue.loop(), this);
+        assignedConsumer().clientLoop().send(queue.loop(), this);
     }
 
     /** Returns whether it has a durable or transient record, so that paging it out needs no write. */
@@ -299,7 +307,7 @@ public final class QueueEntry implements Delivery, Runnable {
     }
 
     /** Returns the message's charge to accounts other than those of its queues, or null. */
-    public MessageCapacityCharge charge() {
+    public @Nullable MessageCapacityCharge charge() {
         return message.charge();
     }
 
@@ -329,8 +337,8 @@ public final class QueueEntry implements Delivery, Runnable {
 
     /** Accepts a delivery whose commit record is already journaled. {@code loop} is the caller's loop. */
     public void settleCommitted(Loop loop) {
-        if (loop != consumer.clientLoop()) {
-            loop.send(consumer.clientLoop(), () -> settleCommitted(consumer.clientLoop()));
+        if (loop != assignedConsumer().clientLoop()) {
+            loop.send(assignedConsumer().clientLoop(), () -> settleCommitted(assignedConsumer().clientLoop()));
             return;
         }
         committed = true;

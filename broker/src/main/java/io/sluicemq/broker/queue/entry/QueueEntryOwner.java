@@ -8,6 +8,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** The queue as its entries see it. The accessors may be called from any loop. */
 public interface QueueEntryOwner {
@@ -31,7 +32,7 @@ public interface QueueEntryOwner {
     void onSkipped(Object client, DeliveryConstraint constraint);
 
     /** Called on the queue's loop to read a paged-out unacknowledged message; see {@link Delivery#reloadMessage}. */
-    void readUnacked(QueueEntry entry, Loop caller, Consumer<Message> callback);
+    void readUnacked(QueueEntry entry, Loop caller, Consumer<@Nullable Message> callback);
 
     /**
      * Called on the queue's loop when a delivery has been settled.
@@ -39,5 +40,5 @@ public interface QueueEntryOwner {
      * @param completion has one obligation met when the outcome is final; may be null
      * @param committed whether a commit record in the journal already covers the settlement
      */
-    void onSettled(QueueEntry entry, Delivery.Outcome outcome, Completion completion, boolean committed);
+    void onSettled(QueueEntry entry, Delivery.Outcome outcome, @Nullable Completion completion, boolean committed);
 }

@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.entry;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
+import org.jspecify.annotations.Nullable;
 
 /** The memory charges of one consumer's deliveries that have not reached its socket. Owned by the queue's loop. */
 @LoopOwned
@@ -11,7 +12,7 @@ public final class UnsentDeliveries {
     private record LargeDelivery(long endOffset, int bytes, OutputHold hold) {}
 
     /** Null until the first large delivery. */
-    private ArrayDeque<LargeDelivery> large;
+    private @Nullable ArrayDeque<LargeDelivery> large;
 
     private long largeBytes;
     private long chargedBytes;
@@ -27,8 +28,8 @@ public final class UnsentDeliveries {
 
     /** Releases the holds of the deliveries that end at or before the offset. */
     public void releaseUpTo(long offset) {
-        while (largeBytes > 0 && large.peek().endOffset <= offset) {
-            LargeDelivery written = large.poll();
+        while (large != null && !large.isEmpty() && large.getFirst().endOffset <= offset) {
+            LargeDelivery written = large.removeFirst();
             largeBytes -= written.bytes;
             written.hold.release();
         }

@@ -4,4 +4,7 @@
  * classes, which avoids lookups and allocation. An architecture test forbids access to those fields from outside the
  * queue packages.
  */
+@NullMarked
 package io.sluicemq.broker.queue.entry;
+
+import org.jspecify.annotations.NullMarked;

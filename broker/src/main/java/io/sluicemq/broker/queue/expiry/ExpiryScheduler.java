@@ -9,6 +9,7 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.PagedMessageRemover;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Expires a queue's resident and paged messages with one timer, set no later than the earliest expiry. Paged messages
@@ -22,7 +23,7 @@ public final class ExpiryScheduler {
     private long orderedTtl;
     private long queueTtl;
     private final PagedMessageRemover paged;
-    private Loop.Timer timer;
+    private Loop.@Nullable Timer timer;
     private long timerMillis = QueueEntry.NEVER;
     private boolean suspended;
 

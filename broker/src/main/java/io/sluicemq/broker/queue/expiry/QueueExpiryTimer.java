@@ -6,13 +6,14 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.settings.DeferralQueue;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /** Deletes a queue that stays unused for {@code x-expires}. Runs whenever a started queue has no consumers. */
 @LoopOwned
 public final class QueueExpiryTimer {
 
     private final QueueState queue;
-    private Loop.Timer timer;
+    private Loop.@Nullable Timer timer;
     private boolean wasEmpty;
 
     public QueueExpiryTimer(QueueState queue) {

@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.index;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.Comparator;
 import java.util.PriorityQueue;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the resident message that expires first. Messages with the queue's TTL expire in order, so only the head of
@@ -18,7 +19,7 @@ public final class ExpiryIndex {
     private static final long STALE_BYTES_PER_ENTRY = 256;
 
     private final ReadyMessages ready;
-    private PriorityQueue<QueueEntry> heap;
+    private @Nullable PriorityQueue<QueueEntry> heap;
     private int stale;
     /** An upper bound on the size of the stale entries, which message memory may no longer count. */
     private long staleBytes;
@@ -41,28 +42,28 @@ public final class ExpiryIndex {
     }
 
     public void onRemoved(QueueEntry entry) {
-        if (!entry.inExpiryHeap) {
+        if (heap == null || !entry.inExpiryHeap) {
             return;
         }
         stale++;
         staleBytes += entry.message.sizeBytes();
         if (stale >= MIN_STALE_FOR_REBUILD && stale * 2 > heap.size()
                 || staleBytes > MIN_STALE_BYTES_FOR_REBUILD + STALE_BYTES_PER_ENTRY * heap.size()) {
-            rebuild();
+            rebuild(heap);
         }
     }
 
     /** Drops the entries that a purge has removed. */
     public void onPurged() {
         if (heap != null) {
-            rebuild();
+            rebuild(heap);
         }
     }
 
-    private void rebuild() {
+    private void rebuild(PriorityQueue<QueueEntry> all) {
         PriorityQueue<QueueEntry> live =
                 new PriorityQueue<>(Comparator.comparingLong((QueueEntry e) -> e.expiresAtMillis));
-        for (QueueEntry entry : heap) {
+        for (QueueEntry entry : all) {
             if (entry.isReady()) {
                 live.add(entry);
             } else {
@@ -75,7 +76,7 @@ public final class ExpiryIndex {
     }
 
     /** Returns the ready entry that expires first, or null. */
-    public QueueEntry first() {
+    public @Nullable QueueEntry first() {
         QueueEntry fromOrder = ready.firstToExpire();
         if (heap == null) {
             return fromOrder;

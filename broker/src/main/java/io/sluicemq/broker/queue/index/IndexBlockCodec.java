@@ -34,7 +34,9 @@ public final class IndexBlockCodec {
     private static final int SAME_SIZES = 2;
     private static final int EXPIRES = 1;
 
-    private ByteBuffer out;
+    private static final ByteBuffer NO_BLOCK = ByteBuffer.allocate(0);
+
+    private ByteBuffer out = NO_BLOCK;
     private int startedAt;
     private int entries;
 
@@ -118,7 +120,7 @@ public final class IndexBlockCodec {
     public int end() {
         writeRun();
         NumberCodec.setInt(out, startedAt, entries);
-        out = null;
+        out = NO_BLOCK;
         return entries;
     }
 

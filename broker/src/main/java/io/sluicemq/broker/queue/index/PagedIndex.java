@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.index;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.nio.ByteBuffer;
@@ -8,6 +10,7 @@ import java.util.NoSuchElementException;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Compact FIFO index of the paged messages of one priority level: 16 bytes per entry, in chunks of up to
@@ -26,10 +29,10 @@ public final class PagedIndex {
     /** Flag added to a position (always a multiple of 8): the record is not recovered and never checkpointed. */
     public static final long TRANSIENT = 1;
 
-    private PagedIndexChunk first;
-    private PagedIndexChunk last;
+    private @Nullable PagedIndexChunk first;
+    private @Nullable PagedIndexChunk last;
     /** Starting point for the next lookup; may be null. */
-    private PagedIndexChunk lastVisited;
+    private @Nullable PagedIndexChunk lastVisited;
     private long nextSequence;
     private int chunks;
     private int size;
@@ -89,7 +92,7 @@ public final class PagedIndex {
 
     /** Appends an entry with the next sequence number. */
     public void append(
-            long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis, Message message) {
+            long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis, @Nullable Message message) {
         append(nextSequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
     }
 
@@ -103,13 +106,13 @@ public final class PagedIndex {
      */
     public void append(
             long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
-            Message message) {
+            @Nullable Message message) {
         check(location, share, headerBytes, bodyBytes, message);
         if (last == null || !last.canAppend(sequence)) {
             linkLast(new PagedIndexChunk(capacityFor(size), false));
         }
         nextSequence = Math.max(nextSequence, sequence + 1);
-        long before = last.bytes();
+        long before = requireNonNull(last).bytes();
         last.append(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
         onAdded(last, before, headerBytes, bodyBytes, expiresAtMillis, message);
     }
@@ -117,7 +120,7 @@ public final class PagedIndex {
     /** Prepends an entry whose sequence number is below all others; see {@link #append}. */
     public void prepend(
             long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
-            Message message) {
+            @Nullable Message message) {
         check(location, share, headerBytes, bodyBytes, message);
         nextSequence = Math.max(nextSequence, sequence + 1);
         if (first == null || !first.canPrepend(sequence)) {
@@ -125,7 +128,7 @@ public final class PagedIndex {
             int capacity = first != null && first.fillsBackwards ? capacityFor(2 * first.capacity()) : capacityFor(0);
             linkFirst(new PagedIndexChunk(capacity, true));
         }
-        long before = first.bytes();
+        long before = requireNonNull(first).bytes();
         first.prepend(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
         onAdded(first, before, headerBytes, bodyBytes, expiresAtMillis, message);
     }
@@ -133,8 +136,8 @@ public final class PagedIndex {
     /** Reinserts an entry in sequence order; see {@link #append}. */
     public void insert(
             long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
-            Message message) {
-        if (size == 0 || sequence > last.sequence(last.to() - 1)) {
+            @Nullable Message message) {
+        if (size == 0 || last == null || sequence > last.sequence(last.to() - 1)) {
             append(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
             return;
         }
@@ -200,7 +203,7 @@ public final class PagedIndex {
     }
 
     /** Returns the message of an existing entry; null unless pinned. */
-    public Message message(long sequence) {
+    public @Nullable Message message(long sequence) {
         PagedIndexChunk chunk = chunkOf(sequence);
         return chunk.message(chunk.indexOf(sequence));
     }
@@ -233,7 +236,7 @@ public final class PagedIndex {
 
     /** Returns the last chunk starting at or before {@code sequence}, else the first. The index is not empty. */
     private PagedIndexChunk chunkOf(long sequence) {
-        PagedIndexChunk chunk = lastVisited == null ? first : lastVisited;
+        PagedIndexChunk chunk = lastVisited == null ? requireNonNull(first) : lastVisited;
         while (chunk.previous != null && chunk.sequence(chunk.from()) > sequence) {
             chunk = chunk.previous;
         }
@@ -244,7 +247,7 @@ public final class PagedIndex {
         return chunk;
     }
 
-    private static void check(long location, int share, int headerBytes, int bodyBytes, Message message) {
+    private static void check(long location, int share, int headerBytes, int bodyBytes, @Nullable Message message) {
         if ((share | headerBytes | bodyBytes) < 0) {
             throw new IllegalArgumentException("negative size in paged index entry: share " + share + ", header "
                     + headerBytes + ", body " + bodyBytes);
@@ -259,7 +262,7 @@ public final class PagedIndex {
 
     private void onAdded(
             PagedIndexChunk chunk, long bytesBefore, int headerBytes, int bodyBytes, long expiresAtMillis,
-            Message message) {
+            @Nullable Message message) {
         indexBytes += chunk.bytes() - bytesBefore;
         size++;
         this.headerBytes += headerBytes;
@@ -346,7 +349,7 @@ public final class PagedIndex {
     }
 
     private PagedIndexChunk nonEmpty() {
-        if (size == 0) {
+        if (size == 0 || first == null) {
             throw new NoSuchElementException("paged index is empty");
         }
         return first;
@@ -362,28 +365,28 @@ public final class PagedIndex {
     }
 
     public long firstLocation() {
-        return nonEmpty().location(first.from());
+        return nonEmpty().location(nonEmpty().from());
     }
 
     public int firstShare() {
-        return nonEmpty().share(first.from());
+        return nonEmpty().share(nonEmpty().from());
     }
 
     public int firstHeaderBytes() {
-        return nonEmpty().headerBytes(first.from());
+        return nonEmpty().headerBytes(nonEmpty().from());
     }
 
     public int firstBodyBytes() {
-        return nonEmpty().bodyBytes(first.from());
+        return nonEmpty().bodyBytes(nonEmpty().from());
     }
 
     public long firstExpiresAt() {
-        return nonEmpty().expiresAt(first.from());
+        return nonEmpty().expiresAt(nonEmpty().from());
     }
 
     /** Returns the first entry's message; null unless pinned. */
-    public Message firstMessage() {
-        return nonEmpty().message(first.from());
+    public @Nullable Message firstMessage() {
+        return nonEmpty().message(nonEmpty().from());
     }
 
     public void removeFirst() {
@@ -396,7 +399,7 @@ public final class PagedIndex {
         onRemovedFrom(chunk);
     }
 
-    private void unpin(Message message) {
+    private void unpin(@Nullable Message message) {
         if (message != null) {
             pinned--;
             pinnedBytes -= message.sizeBytes();
@@ -589,14 +592,15 @@ public final class PagedIndex {
     public interface EntryVisitor {
 
         void entry(
-                long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis, Message message);
+                long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+                @Nullable Message message);
     }
 
     public interface SequencedEntryVisitor {
 
         void entry(
                 long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
-                Message message);
+                @Nullable Message message);
     }
 
     public interface PageOutWriter {
@@ -620,11 +624,11 @@ public final class PagedIndex {
             long[] positions,
             int[] shares,
             int commonHeaderBytes,
-            int[] headerBytes,
+            int @Nullable [] headerBytes,
             int[] bodyBytes,
-            long[] expiresAt,
+            long @Nullable [] expiresAt,
             long base,
-            int[] offsets,
+            int @Nullable [] offsets,
             int from,
             int to) {
 
@@ -640,7 +644,7 @@ public final class PagedIndex {
     /** A point-in-time view of an index. Owned by the queue's loop. */
     public static final class IndexSnapshot {
 
-        private final ChunkColumns[] parts;
+        private final @Nullable ChunkColumns[] parts;
         private final IndexBlockCodec block = new IndexBlockCodec();
         private List<ResidentEntry> merged = List.of();
 
@@ -672,7 +676,7 @@ public final class PagedIndex {
 
         private boolean addParts() {
             while (part < parts.length) {
-                ChunkColumns columns = parts[part];
+                ChunkColumns columns = requireNonNull(parts[part]);
                 for (; next < columns.to; next++) {
                     long position = columns.positions[next];
                     if (position >= 0
@@ -692,7 +696,7 @@ public final class PagedIndex {
                 // This may be the last reference to the columns.
                 parts[part] = null;
                 part++;
-                next = part < parts.length ? parts[part].from : 0;
+                next = part < parts.length ? requireNonNull(parts[part]).from : 0;
             }
             return !addBefore(Long.MAX_VALUE);
         }

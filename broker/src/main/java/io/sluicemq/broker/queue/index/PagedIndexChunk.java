@@ -4,6 +4,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.Arrays;
 import java.util.function.LongUnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A columnar chunk of a {@link PagedIndex}. Slots in {@code [from, to)} are in use, with ascending sequence numbers; any
@@ -23,8 +24,8 @@ final class PagedIndexChunk {
     private static final int ARRAY_HEADER_BYTES = 16;
     private static final int REFERENCE_BYTES = 4;
 
-    PagedIndexChunk previous;
-    PagedIndexChunk next;
+    @Nullable PagedIndexChunk previous;
+    @Nullable PagedIndexChunk next;
     final boolean fillsBackwards;
 
     /** Locations, as defined by {@link PagedIndex}. */
@@ -32,15 +33,15 @@ final class PagedIndexChunk {
     private int[] shares;
     private int[] bodyBytes;
     /** Null while all entries have {@link #commonHeaderBytes}, which is the usual case. */
-    private int[] headerBytes;
+    private int @Nullable [] headerBytes;
 
     private int commonHeaderBytes;
-    private long[] expiresAt;
-    private Message[] messages;
+    private long @Nullable [] expiresAt;
+    private @Nullable Message @Nullable [] messages;
     /** A sequence number is this base plus the slot index or, if there are gaps, plus the slot's offset. */
     private long base;
 
-    private int[] offsets;
+    private int @Nullable [] offsets;
     private int from;
     private int to;
     private int live;
@@ -136,7 +137,7 @@ final class PagedIndexChunk {
         return expiresAt == null ? QueueEntry.NEVER : expiresAt[index];
     }
 
-    Message message(int index) {
+    @Nullable Message message(int index) {
         return messages == null ? null : messages[index];
     }
 
@@ -177,7 +178,7 @@ final class PagedIndexChunk {
 
     void append(
             long sequence, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
-            Message message) {
+            @Nullable Message message) {
         setSequence(to, sequence);
         set(to, position, share, headerBytes, bodyBytes, expiresAtMillis, message);
         to++;
@@ -185,7 +186,7 @@ final class PagedIndexChunk {
 
     void prepend(
             long sequence, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
-            Message message) {
+            @Nullable Message message) {
         copyIfShared();
         setSequence(from - 1, sequence);
         set(from - 1, position, share, headerBytes, bodyBytes, expiresAtMillis, message);
@@ -195,7 +196,7 @@ final class PagedIndexChunk {
     /** Puts an entry back into the hole it left. */
     void refill(
             int index, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
-            Message message) {
+            @Nullable Message message) {
         copyIfShared();
         set(index, position, share, headerBytes, bodyBytes, expiresAtMillis, message);
     }
@@ -203,7 +204,7 @@ final class PagedIndexChunk {
     /** Inserts an entry at {@code index}; requires {@link #canAppend}. */
     void insert(
             int index, long sequence, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
-            Message message) {
+            @Nullable Message message) {
         copyIfShared();
         allocateOffsets();
         shift(positions, index);
@@ -218,7 +219,7 @@ final class PagedIndexChunk {
         to++;
     }
 
-    private void shift(Object column, int index) {
+    private void shift(@Nullable Object column, int index) {
         if (column != null) {
             System.arraycopy(column, index, column, index + 1, to - index);
         }
@@ -267,14 +268,14 @@ final class PagedIndexChunk {
 
     private void set(
             int index, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
-            Message message) {
+            @Nullable Message message) {
         setHeaderBytes(index, headerBytes);
         if (expiresAtMillis != QueueEntry.NEVER && expiresAt == null) {
             expiresAt = new long[capacity()];
             Arrays.fill(expiresAt, QueueEntry.NEVER);
         }
         if (message != null && messages == null) {
-            messages = new Message[capacity()];
+            messages = new @Nullable Message[capacity()];
         }
         positions[index] = position;
         shares[index] = share;
@@ -367,8 +368,8 @@ final class PagedIndexChunk {
                 continue;
             }
             seen++;
-            if (expiresAt[i] > nowMillis || seen <= skip || remaining == 0) {
-                soonest = Math.min(soonest, expiresAt[i]);
+            if (expiresAt(i) > nowMillis || seen <= skip || remaining == 0) {
+                soonest = Math.min(soonest, expiresAt(i));
                 continue;
             }
             remaining--;
@@ -400,7 +401,7 @@ final class PagedIndexChunk {
         int[] newBodyBytes = new int[capacity];
         int[] newHeaderBytes = headerBytes == null ? null : new int[capacity];
         long[] newExpiresAt = minExpiresAt == QueueEntry.NEVER ? null : new long[capacity];
-        Message[] newMessages = pinned == 0 ? null : new Message[capacity];
+        @Nullable Message[] newMessages = pinned == 0 ? null : new @Nullable Message[capacity];
         int count = 0;
         for (int i = from; i < to; i++) {
             if (isHole(i)) {
@@ -411,13 +412,13 @@ final class PagedIndexChunk {
             newShares[count] = shares[i];
             newBodyBytes[count] = bodyBytes[i];
             if (newHeaderBytes != null) {
-                newHeaderBytes[count] = headerBytes[i];
+                newHeaderBytes[count] = headerBytes(i);
             }
             if (newExpiresAt != null) {
-                newExpiresAt[count] = expiresAt[i];
+                newExpiresAt[count] = expiresAt(i);
             }
             if (newMessages != null) {
-                newMessages[count] = messages[i];
+                newMessages[count] = message(i);
             }
             count++;
         }
@@ -465,10 +466,11 @@ final class PagedIndexChunk {
     /** Offers the pinned messages, newest first; returns whether {@code pager} may accept more. */
     boolean pageOutPinned(PagedIndex.PageOutWriter pager) {
         for (int i = to - 1; i >= from && pinned > 0; i--) {
-            if (messages[i] == null) {
+            Message message = message(i);
+            if (message == null) {
                 continue;
             }
-            long position = pager.page(sequence(i), messages[i]);
+            long position = pager.page(sequence(i), message);
             if (position == PagedIndex.PageOutWriter.STOP) {
                 return false;
             }

@@ -1,10 +1,13 @@
 package io.sluicemq.broker.queue.index;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.LongPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A queue's ready messages by priority level. In each level resident messages precede paged ones. A message keeps its
@@ -13,7 +16,7 @@ import java.util.function.LongPredicate;
 public final class ReadyMessages {
 
     private final ResidentMessageList[] levels;
-    private final PagedIndex[] indexes;
+    private final @Nullable PagedIndex[] indexes;
     private final long[] nextSequence;
     private int size;
     private int paged;
@@ -25,7 +28,7 @@ public final class ReadyMessages {
     public ReadyMessages(int maxPriority) {
         levels = new ResidentMessageList[maxPriority + 1];
         levels[0] = new ResidentMessageList();
-        indexes = new PagedIndex[levels.length];
+        indexes = new @Nullable PagedIndex[levels.length];
         nextSequence = new long[levels.length];
     }
 
@@ -82,11 +85,16 @@ public final class ReadyMessages {
     /** Returns whether an entry sorts after the first paged message of its level. */
     public boolean belongsInPagedIndex(QueueEntry entry) {
         int level = level(entry);
-        return hasPaged(level) && entry.sequence > indexes[level].firstSequence();
+        return hasPaged(level) && entry.sequence > paged(level).firstSequence();
+    }
+
+    /** Returns the paged index of a level that has one. */
+    public PagedIndex paged(int level) {
+        return requireNonNull(indexes[level]);
     }
 
     /** Returns a level's paged index; null if none was created. */
-    public PagedIndex paged(int level) {
+    public @Nullable PagedIndex findPaged(int level) {
         return indexes[level];
     }
 
@@ -96,7 +104,7 @@ public final class ReadyMessages {
             indexes[level] = new PagedIndex();
         }
         highest = Math.max(highest, level);
-        return indexes[level];
+        return paged(level);
     }
 
     public void restorePaged(int level, PagedIndex index) {
@@ -105,7 +113,7 @@ public final class ReadyMessages {
         highest = Math.max(highest, level);
     }
 
-    public PagedIndex takePaged(int level) {
+    public @Nullable PagedIndex takePaged(int level) {
         PagedIndex taken = indexes[level];
         indexes[level] = null;
         return taken;
@@ -120,12 +128,12 @@ public final class ReadyMessages {
     }
 
     /** Returns the first resident entry of a level, or null. */
-    public QueueEntry first(int level) {
+    public @Nullable QueueEntry first(int level) {
         return levels[level] == null ? null : levels[level].first();
     }
 
     /** See {@link ResidentMessageList#last}. */
-    public QueueEntry last(int level) {
+    public @Nullable QueueEntry last(int level) {
         return levels[level] == null ? null : levels[level].last();
     }
 
@@ -183,7 +191,7 @@ public final class ReadyMessages {
     }
 
     /** Returns the next entry to deliver; null if there is none or it is paged. */
-    public QueueEntry first() {
+    public @Nullable QueueEntry first() {
         if (size == 0) {
             return null;
         }
@@ -191,17 +199,17 @@ public final class ReadyMessages {
     }
 
     /** Returns a level's resident messages; null if it never had any. */
-    public ResidentMessageList residents(int level) {
+    public @Nullable ResidentMessageList residents(int level) {
         return levels[level];
     }
 
     /** Returns the resident entry with this sequence number, or null. */
-    public QueueEntry find(int level, long sequence) {
+    public @Nullable QueueEntry find(int level, long sequence) {
         return levels[level] == null ? null : levels[level].find(sequence);
     }
 
     /** Returns the level head that expires first, or null. */
-    QueueEntry firstToExpire() {
+    @Nullable QueueEntry firstToExpire() {
         QueueEntry soonest = null;
         for (int level = 0; level <= highest; level++) {
             QueueEntry first = levels[level] == null ? null : levels[level].first();

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.index;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.Arrays;
@@ -7,6 +9,7 @@ import java.util.Collections;
 import java.util.Iterator;
 import java.util.TreeMap;
 import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The in-memory ready messages of one priority level, in sequence order. New entries go into a ring buffer, requeued
@@ -16,11 +19,13 @@ public final class ResidentMessageList {
 
     private static final int MIN_RING_SIZE = 16;
 
-    private QueueEntry[] ring;
+    private static final @Nullable QueueEntry[] NO_RING = {};
+
+    private @Nullable QueueEntry[] ring = NO_RING;
     private long head;
     private long tail;
     private int inRing;
-    private TreeMap<Long, QueueEntry> requeued;
+    private @Nullable TreeMap<Long, QueueEntry> requeued;
     private int scanned;
     private long stoppedAt = Long.MAX_VALUE;
 
@@ -34,8 +39,8 @@ public final class ResidentMessageList {
 
     /** Appends an entry whose sequence number is above all others. */
     void append(QueueEntry entry) {
-        if (ring == null) {
-            ring = new QueueEntry[MIN_RING_SIZE];
+        if (ring == NO_RING) {
+            ring = new @Nullable QueueEntry[MIN_RING_SIZE];
         } else if (tail - head == ring.length) {
             resize(inRing * 2 > ring.length ? ring.length * 2 : ring.length);
         }
@@ -53,9 +58,13 @@ public final class ResidentMessageList {
         requeued.put(entry.sequence, entry);
     }
 
+    private @Nullable QueueEntry at(long slot) {
+        return ring[(int) (slot & (ring.length - 1))];
+    }
+
     /** Returns the first entry, or null. */
-    QueueEntry first() {
-        QueueEntry fromRing = inRing == 0 ? null : ring[(int) (head & (ring.length - 1))];
+    @Nullable QueueEntry first() {
+        QueueEntry fromRing = inRing == 0 ? null : at(head);
         if (requeued == null || requeued.isEmpty()) {
             return fromRing;
         }
@@ -64,13 +73,13 @@ public final class ResidentMessageList {
     }
 
     /** Returns the entry with this sequence number, or null. */
-    QueueEntry find(long sequence) {
+    @Nullable QueueEntry find(long sequence) {
         QueueEntry fromRequeued = requeued == null ? null : requeued.get(sequence);
         if (fromRequeued != null) {
             return fromRequeued;
         }
         for (long slot = firstSlot(sequence); slot < tail; slot++) {
-            QueueEntry entry = ring[(int) (slot & (ring.length - 1))];
+            QueueEntry entry = at(slot);
             if (entry != null) {
                 return entry.sequence == sequence ? entry : null;
             }
@@ -82,7 +91,7 @@ public final class ResidentMessageList {
      * Returns the first entry at or after {@code from} that the consumer accepts; null after {@code max} misses or once
      * {@code mustYield} is true.
      */
-    public QueueEntry firstFor(
+    public @Nullable QueueEntry firstFor(
             QueueConsumer consumer, BiPredicate<QueueConsumer, QueueEntry> accepts, long from, int max,
             BiPredicate<QueueConsumer, QueueEntry> mustYield) {
         scanned = 0;
@@ -93,10 +102,10 @@ public final class ResidentMessageList {
         QueueEntry fromRequeued = iterator.hasNext() ? iterator.next() : null;
         long slot = firstSlot(from);
         while (true) {
-            while (slot < tail && ring[(int) (slot & (ring.length - 1))] == null) {
+            while (slot < tail && at(slot) == null) {
                 slot++;
             }
-            QueueEntry fromRing = slot < tail ? ring[(int) (slot & (ring.length - 1))] : null;
+            QueueEntry fromRing = slot < tail ? at(slot) : null;
             boolean isFromRing =
                     fromRequeued == null || fromRing != null && fromRing.sequence < fromRequeued.sequence;
             QueueEntry entry = isFromRing ? fromRing : fromRequeued;
@@ -136,10 +145,10 @@ public final class ResidentMessageList {
         while (low < high) {
             long middle = (low + high) >>> 1;
             long slot = middle;
-            while (slot < high && ring[(int) (slot & (ring.length - 1))] == null) {
+            while (slot < high && at(slot) == null) {
                 slot++;
             }
-            if (slot < high && ring[(int) (slot & (ring.length - 1))].sequence < from) {
+            if (slot < high && requireNonNull(at(slot)).sequence < from) {
                 low = slot + 1;
             } else {
                 high = middle;
@@ -150,7 +159,7 @@ public final class ResidentMessageList {
 
     void remove(QueueEntry entry) {
         if (!entry.inRing) {
-            requeued.remove(entry.sequence);
+            requireNonNull(requeued).remove(entry.sequence);
             return;
         }
         entry.inRing = false;
@@ -165,15 +174,15 @@ public final class ResidentMessageList {
     }
 
     /** Returns the newest entry, or null. */
-    QueueEntry last() {
+    @Nullable QueueEntry last() {
         QueueEntry fromRequeued = requeued == null || requeued.isEmpty() ? null : requeued.lastEntry().getValue();
         if (inRing == 0) {
             return fromRequeued;
         }
-        while (ring[(int) (tail - 1 & (ring.length - 1))] == null) {
+        while (at(tail - 1) == null) {
             tail--;
         }
-        QueueEntry fromRing = ring[(int) (tail - 1 & (ring.length - 1))];
+        QueueEntry fromRing = requireNonNull(at(tail - 1));
         if (fromRequeued == null || fromRequeued.sequence < fromRing.sequence) {
             return fromRing;
         }
@@ -183,7 +192,7 @@ public final class ResidentMessageList {
     /** Visits all entries in no particular order. */
     void forEach(java.util.function.Consumer<QueueEntry> each) {
         for (long slot = head; slot < tail; slot++) {
-            QueueEntry entry = ring[(int) (slot & (ring.length - 1))];
+            QueueEntry entry = at(slot);
             if (entry != null) {
                 each.accept(entry);
             }
@@ -198,16 +207,16 @@ public final class ResidentMessageList {
             head = tail;
             return;
         }
-        while (ring[(int) (head & (ring.length - 1))] == null) {
+        while (at(head) == null) {
             head++;
         }
     }
 
     private void resize(int length) {
-        QueueEntry[] next = new QueueEntry[length];
+        @Nullable QueueEntry[] next = new @Nullable QueueEntry[length];
         int count = 0;
         for (long slot = head; slot < tail; slot++) {
-            QueueEntry entry = ring[(int) (slot & (ring.length - 1))];
+            QueueEntry entry = at(slot);
             if (entry != null) {
                 entry.slot = count;
                 next[count++] = entry;
@@ -219,10 +228,8 @@ public final class ResidentMessageList {
     }
 
     void clear() {
-        if (ring != null) {
-            Arrays.fill(ring, null);
-        }
-        ring = null;
+        Arrays.fill(ring, null);
+        ring = NO_RING;
         requeued = null;
         head = 0;
         tail = 0;

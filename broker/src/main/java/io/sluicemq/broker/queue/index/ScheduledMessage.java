@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.index;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /** A message with a future delivery time; only an index entry if it is in the journal. */
 public final class ScheduledMessage implements Comparable<ScheduledMessage> {
@@ -21,15 +22,15 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
     public final long expiresAtMillis;
     final long notBeforeMillis;
     /** Null if the message is in the journal. */
-    public Message message;
+    public @Nullable Message message;
     /** Its charge to accounts other than the queue's; may be null. */
-    public MessageCapacityCharge charge;
+    public @Nullable MessageCapacityCharge charge;
     public long arrivalOrder;
 
     public ScheduledMessage(
             int level, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
             long notBeforeMillis,
-            Message message, MessageCapacityCharge charge) {
+            @Nullable Message message, @Nullable MessageCapacityCharge charge) {
         this.level = level;
         this.location = location;
         this.share = share;

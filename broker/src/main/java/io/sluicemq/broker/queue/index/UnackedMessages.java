@@ -1,10 +1,13 @@
 package io.sluicemq.broker.queue.index;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.LinkedHashSet;
 import java.util.SequencedSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A queue's unsettled deliveries in delivery order, including those of ended consumers, and the messages whose
@@ -13,16 +16,16 @@ import java.util.SequencedSet;
 @LoopOwned
 public final class UnackedMessages {
 
-    private QueueEntry oldest;
-    private QueueEntry latest;
+    private @Nullable QueueEntry oldest;
+    private @Nullable QueueEntry latest;
     private int size;
     private long sizeBytes;
     private long pageableBytes;
     private long pagedOutBytes;
     /** The oldest entry that {@link #nextUnexamined} has not returned; null if none. */
-    private QueueEntry unexamined;
+    private @Nullable QueueEntry unexamined;
     /** Examined entries that could not be paged out yet; null if none. */
-    private SequencedSet<QueueEntry> deferred;
+    private @Nullable SequencedSet<QueueEntry> deferred;
 
     public int size() {
         return size;
@@ -33,7 +36,7 @@ public final class UnackedMessages {
     }
 
     /** Returns the head of the list, or null; iterate with {@link QueueEntry#next}. */
-    public QueueEntry oldest() {
+    public @Nullable QueueEntry oldest() {
         return oldest;
     }
 
@@ -53,7 +56,7 @@ public final class UnackedMessages {
     }
 
     /** Returns each entry once, oldest first; null if all were returned. */
-    public QueueEntry nextUnexamined() {
+    public @Nullable QueueEntry nextUnexamined() {
         QueueEntry entry = unexamined;
         if (entry != null) {
             unexamined = entry.next;
@@ -75,7 +78,7 @@ public final class UnackedMessages {
 
     /** Removes and returns the entry that was deferred first; there must be one. */
     public QueueEntry nextDeferred() {
-        QueueEntry entry = deferred.getFirst();
+        QueueEntry entry = requireNonNull(deferred).getFirst();
         removeDeferred(entry);
         return entry;
     }

@@ -5,10 +5,12 @@ import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.queue.options.QueueOptions.InvalidQueueArgumentException;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** Reads the arguments of a queue declaration, checking their types and ranges. */
-record ArgumentReader(String queue, String virtualHost, Map<String, Object> values) {
+record ArgumentReader(String queue, String virtualHost, Map<String, @Nullable Object> values) {
 
     /** About 100 years, which timers can still represent. */
     static final long MAX_MILLIS = 3_155_760_000_000L;
@@ -23,9 +25,13 @@ record ArgumentReader(String queue, String virtualHost, Map<String, Object> valu
     }
 
     String text(String name, String fallback) throws InvalidQueueArgumentException {
+        return Objects.requireNonNullElse(text(name), fallback);
+    }
+
+    @Nullable String text(String name) throws InvalidQueueArgumentException {
         Object value = values.get(name);
         if (value == null) {
-            return fallback;
+            return null;
         }
         if (value instanceof CharSequence text) {
             return text.toString();
@@ -43,9 +49,9 @@ record ArgumentReader(String queue, String virtualHost, Map<String, Object> valu
         throw invalid(name, "expected one of " + String.join(", ", allowed) + ", got '" + text + "'");
     }
 
-    MessageFilter filter(String name, Function<String, MessageFilter> filters)
+    @Nullable MessageFilter filter(String name, @Nullable Function<String, @Nullable MessageFilter> filters)
             throws InvalidQueueArgumentException {
-        String text = text(name, null);
+        String text = text(name);
         if (text == null) {
             return null;
         }
@@ -55,12 +61,12 @@ record ArgumentReader(String queue, String virtualHost, Map<String, Object> valu
         try {
             return filters.apply(text);
         } catch (IllegalArgumentException e) {
-            throw invalid(name, e.getMessage());
+            throw invalid(name, String.valueOf(e.getMessage()));
         }
     }
 
-    String identity(String name) throws InvalidQueueArgumentException {
-        String identity = text(name, null);
+    @Nullable String identity(String name) throws InvalidQueueArgumentException {
+        String identity = text(name);
         if (identity != null && identity.isEmpty()) {
             throw invalid(name, "expected a client ID, got ''");
         }

@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import java.util.Map;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Refuses the RabbitMQ and Qpid arguments that would change delivery but are not implemented. Other unknown arguments
@@ -54,7 +55,7 @@ public enum ArgumentValidator {
      *
      * @param resource the name of the queue or exchange; for a binding, its source
      */
-    public BrokerError check(String resource, String virtualHost, Map<String, Object> arguments) {
+    public @Nullable BrokerError check(String resource, String virtualHost, Map<String, @Nullable Object> arguments) {
         Kind kind = this == QUEUE || this == CONSUMER ? Kind.QUEUE : Kind.EXCHANGE;
         for (Map.Entry<String, Object> each : arguments.entrySet()) {
             if (unsupported.matcher(each.getKey()).matches() && isEnabled(each.getValue())) {
@@ -71,14 +72,14 @@ public enum ArgumentValidator {
     }
 
     /** Qpid JMS sends an empty selector when there is none. */
-    private static boolean isEnabled(Object value) {
+    private static boolean isEnabled(@Nullable Object value) {
         return value != null
                 && !Boolean.FALSE.equals(value)
                 && !(value instanceof CharSequence text && text.toString().isBlank());
     }
 
     /** Returns {@code x-consumer-timeout}, or 0 if it is absent or invalid. */
-    public static long consumerTimeoutMillis(Map<String, Object> arguments) {
+    public static long consumerTimeoutMillis(Map<String, @Nullable Object> arguments) {
         return arguments.get(CONSUMER_TIMEOUT) instanceof Number number
                 && !(number instanceof Double || number instanceof Float)
                 && number.longValue() > 0

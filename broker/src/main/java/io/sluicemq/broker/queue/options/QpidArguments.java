@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The queue arguments of Apache Qpid. Most are aliases of a standard argument. Unknown {@code qpid.} and
@@ -17,12 +18,12 @@ import java.util.Set;
  */
 record QpidArguments(
         ArgumentReader standard, boolean exclusive, boolean autoDelete, boolean deletedWithConnection,
-        String groupHeader, boolean sharedGroups) {
+        @Nullable String groupHeader, boolean sharedGroups) {
 
     private interface Translation {
 
         /** Returns the value of the standard argument, or null if the alias has no effect. */
-        Object apply(ArgumentReader in, Alias alias) throws InvalidQueueArgumentException;
+        @Nullable Object apply(ArgumentReader in, Alias alias) throws InvalidQueueArgumentException;
     }
 
     /**
@@ -38,8 +39,8 @@ record QpidArguments(
             new Alias("qpid.priorities", "x-max-priority", true, QpidArguments::maxPriority),
             new Alias("x-qpid-priorities", "x-max-priority", true, QpidArguments::maxPriority),
             new Alias("x-qpid-maximum-delivery-count", "x-delivery-limit", true, QpidArguments::deliveryLimit),
-            new Alias("qpid.last_value_queue_key", "x-last-value-key", false, (in, alias) -> in.text(alias.name, null)),
-            new Alias("lvqKey", "x-last-value-key", false, (in, alias) -> in.text(alias.name, null)),
+            new Alias("qpid.last_value_queue_key", "x-last-value-key", false, (in, alias) -> in.text(alias.name)),
+            new Alias("lvqKey", "x-last-value-key", false, (in, alias) -> in.text(alias.name)),
             new Alias("qpid.last_value_queue", "x-last-value-key", false,
                     (in, alias) -> flag(in, alias.name) ? "qpid.LVQ_key" : null));
 
@@ -47,7 +48,7 @@ record QpidArguments(
             "qpid.group_header_key", "qpid.shared_msg_group", "qpid.description", "x-qpid-description");
 
     static QpidArguments parse(QueueSpec spec, ArgumentReader in) throws InvalidQueueArgumentException {
-        Map<String, Object> standard = new HashMap<>(in.values());
+        Map<String, @Nullable Object> standard = new HashMap<>(in.values());
         for (Alias alias : ALIASES) {
             Object value = alias.translation.apply(in, alias);
             if (value != null && (alias.overrides || standard.get(alias.standardName) == null)) {
@@ -69,29 +70,29 @@ record QpidArguments(
                 new ArgumentReader(in.queue(), in.virtualHost(), standard),
                 spec.exclusive() || exclusivity.equals("CONNECTION"), autoDelete,
                 spec.exclusive() || lifetime.equals("DELETE_ON_CONNECTION_CLOSE"),
-                in.text("qpid.group_header_key", null), flag(in, "qpid.shared_msg_group"));
+                in.text("qpid.group_header_key"), flag(in, "qpid.shared_msg_group"));
     }
 
-    private static Long limit(ArgumentReader in, Alias alias) throws InvalidQueueArgumentException {
+    private static @Nullable Long limit(ArgumentReader in, Alias alias) throws InvalidQueueArgumentException {
         long limit = in.has(alias.standardName) ? 0 : in.number(alias.name, 0, 0, Long.MAX_VALUE);
         return limit == 0 ? null : limit; // in Qpid, 0 means unlimited
     }
 
     /** Qpid rejects by default, so its limits alone must not discard accepted messages. */
-    private static String overflow(ArgumentReader in, Alias alias) throws InvalidQueueArgumentException {
+    private static @Nullable String overflow(ArgumentReader in, Alias alias) throws InvalidQueueArgumentException {
         boolean limited = (in.has("qpid.max_count") || in.has("qpid.max_size")) && !in.has(alias.standardName);
         String policy = in.oneOf(alias.name, limited ? "reject" : "ring", "ring", "reject");
         return policy.equals("reject") ? "reject-publish" : null;
     }
 
     /** Qpid counts levels. If both of its names are set, the larger number applies. */
-    private static Long maxPriority(ArgumentReader in, Alias alias) throws InvalidQueueArgumentException {
+    private static @Nullable Long maxPriority(ArgumentReader in, Alias alias) throws InvalidQueueArgumentException {
         long levels = Math.max(in.number("qpid.priorities", 0, 1, 256), in.number(alias.name, 0, 1, 256));
         return levels == 0 ? null : levels - 1;
     }
 
     /** Qpid also counts the first delivery, and 0 means unlimited. */
-    private static Long deliveryLimit(ArgumentReader in, Alias alias) throws InvalidQueueArgumentException {
+    private static @Nullable Long deliveryLimit(ArgumentReader in, Alias alias) throws InvalidQueueArgumentException {
         long deliveries = in.number(alias.name, 0, 0, Integer.MAX_VALUE);
         return deliveries == 0 ? null : deliveries - 1;
     }

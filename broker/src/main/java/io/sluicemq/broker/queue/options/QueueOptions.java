@@ -9,6 +9,7 @@ import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Map;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The validated options of a queue declaration. Supported arguments:
@@ -48,21 +49,21 @@ public record QueueOptions(
         long maxMessages,
         long maxBodyBytes,
         OverflowPolicy overflow,
-        String deadLetterExchange,
-        String deadLetterRoutingKey,
-        String expiryAddress,
+        @Nullable String deadLetterExchange,
+        @Nullable String deadLetterRoutingKey,
+        @Nullable String expiryAddress,
         int maxPriority,
         boolean singleActiveConsumer,
         long deliveryLimit,
         boolean quorum,
         RedeliveryBackoff redelivery,
         boolean noLocal,
-        MessageFilter filter,
-        String noLocalIdentity,
+        @Nullable MessageFilter filter,
+        @Nullable String noLocalIdentity,
         boolean deadLettersAtLeastOnce,
-        String groupHeader,
+        @Nullable String groupHeader,
         boolean sharedGroups,
-        String lastValueKey) {
+        @Nullable String lastValueKey) {
 
     /** The value of a numeric option that is not set. */
     public static final long NONE = -1;
@@ -86,7 +87,8 @@ public record QueueOptions(
     }
 
     /** Returns the options that the queue has with the valid arguments that policies and address settings add. */
-    public QueueOptions withArguments(QueueSpec spec, Map<String, Object> arguments, RedeliveryBackoff backoff) {
+    public QueueOptions withArguments(QueueSpec spec, Map<String, @Nullable Object> arguments,
+            RedeliveryBackoff backoff) {
         try {
             return arguments.equals(spec.arguments()) && backoff.equals(redelivery)
                     ? this
@@ -108,7 +110,7 @@ public record QueueOptions(
      * @param publisher the client ID; null for a dead-lettered message
      * @param queues the number of queues that the message reaches, which share the work allowed for it
      */
-    public boolean accepts(Message message, String publisher, int queues) {
+    public boolean accepts(Message message, @Nullable String publisher, int queues) {
         return (noLocalIdentity == null || !noLocalIdentity.equals(publisher))
                 && (filter == null || deferredCost(message) * queues > MAX_ROUTING_COST || filter.matches(message));
     }
@@ -134,12 +136,12 @@ public record QueueOptions(
     }
 
     /** Returns the target exchange for this reason; null if messages are dropped. */
-    public String deadLetterExchange(DeadLetterEvent.Reason reason) {
+    public @Nullable String deadLetterExchange(DeadLetterEvent.Reason reason) {
         return targetQueue(reason) != null ? DEFAULT_EXCHANGE : deadLetterExchange;
     }
 
     /** Returns the routing key for this reason; null to keep the original. */
-    public String deadLetterRoutingKey(DeadLetterEvent.Reason reason) {
+    public @Nullable String deadLetterRoutingKey(DeadLetterEvent.Reason reason) {
         return targetQueue(reason) instanceof String queue ? queue : deadLetterRoutingKey;
     }
 
@@ -149,7 +151,7 @@ public record QueueOptions(
     }
 
     /** Returns the queue that replaces the dead-letter exchange for this reason, or null. */
-    private String targetQueue(DeadLetterEvent.Reason reason) {
+    private @Nullable String targetQueue(DeadLetterEvent.Reason reason) {
         return switch (reason) {
             case EXPIRED -> expiryAddress;
             case POISONED -> POISON_QUEUE;
@@ -187,7 +189,8 @@ public record QueueOptions(
      * @param filters the selector parser, or null; returns null for match-all, throws IllegalArgumentException
      * @throws InvalidQueueArgumentException if an argument has the wrong type, is out of range or contradicts another
      */
-    public static QueueOptions parse(QueueSpec spec, String virtualHost, Function<String, MessageFilter> filters)
+    public static QueueOptions parse(QueueSpec spec, String virtualHost, @Nullable Function<String,
+            @Nullable MessageFilter> filters)
             throws InvalidQueueArgumentException {
         MessageFilter bridgeFilter = BridgeQueueSpec.linkOf(spec) == null ? null : new BridgeQueueFilter();
         return parse(spec, virtualHost, filters, bridgeFilter, RedeliveryBackoff.UNSET);
@@ -195,7 +198,8 @@ public record QueueOptions(
 
     /** @param filter replaces {@code x-filter}, unless it is null */
     private static QueueOptions parse(
-            QueueSpec spec, String virtualHost, Function<String, MessageFilter> filters, MessageFilter filter,
+            QueueSpec spec, String virtualHost, @Nullable Function<String, @Nullable MessageFilter> filters,
+            @Nullable MessageFilter filter,
             RedeliveryBackoff redelivery) throws InvalidQueueArgumentException {
         ArgumentReader declared = new ArgumentReader(spec.name(), virtualHost, spec.arguments());
         // These arguments must be valid even if an alias overrides them.
@@ -217,8 +221,8 @@ public record QueueOptions(
         }
         in.oneOf("x-queue-mode", "default", "default", "lazy");
 
-        String deadLetterExchange = in.text("x-dead-letter-exchange", null);
-        String deadLetterRoutingKey = in.text("x-dead-letter-routing-key", null);
+        String deadLetterExchange = in.text("x-dead-letter-exchange");
+        String deadLetterRoutingKey = in.text("x-dead-letter-routing-key");
         if (deadLetterRoutingKey != null && deadLetterExchange == null) {
             throw in.invalid("x-dead-letter-routing-key", "routing_key_but_no_dlx_defined");
         }
@@ -235,7 +239,7 @@ public record QueueOptions(
                 overflow(in),
                 deadLetterExchange,
                 deadLetterRoutingKey,
-                in.text("x-expiry-address", null),
+                in.text("x-expiry-address"),
                 maxPriority(in),
                 in.flag("x-single-active-consumer"),
                 deliveryLimit(in),
@@ -247,7 +251,7 @@ public record QueueOptions(
                 "at-least-once".equals(String.valueOf(spec.arguments().get("x-dead-letter-strategy"))),
                 qpid.groupHeader(),
                 qpid.sharedGroups(),
-                in.text("x-last-value-key", null));
+                in.text("x-last-value-key"));
     }
 
     private static OverflowPolicy overflow(ArgumentReader in) throws InvalidQueueArgumentException {

@@ -4,6 +4,7 @@ import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import org.agrona.collections.Long2ObjectHashMap;
+import org.jspecify.annotations.Nullable;
 
 /** Keeps the exchange account charges of paged messages by position, because records do not contain them. */
 @LoopOwned
@@ -13,7 +14,7 @@ final class PagedMessageCharges {
     private static final long ENTRY_BYTES = 96;
 
     private final Loop loop;
-    private Long2ObjectHashMap<MessageCapacityCharge> charges;
+    private @Nullable Long2ObjectHashMap<MessageCapacityCharge> charges;
 
     PagedMessageCharges(Loop loop) {
         this.loop = loop;
@@ -24,7 +25,7 @@ final class PagedMessageCharges {
     }
 
     /** Ignores a null charge. */
-    void put(long position, MessageCapacityCharge charge) {
+    void put(long position, @Nullable MessageCapacityCharge charge) {
         if (charge != null) {
             if (charges == null) {
                 charges = new Long2ObjectHashMap<>();
@@ -34,7 +35,7 @@ final class PagedMessageCharges {
     }
 
     /** Removes and returns a message's charge, or null. */
-    MessageCapacityCharge take(long position) {
+    @Nullable MessageCapacityCharge take(long position) {
         if (charges == null) {
             return null;
         }

@@ -11,6 +11,7 @@ import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Drops and expires a queue's paged messages without reading them. */
 @LoopOwned
@@ -20,8 +21,9 @@ public final class PagedMessageRemover {
 
     /** @param message null unless pinned */
     private record RemovedPagedMessage(
-            int level, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis, Message message,
-            MessageCapacityCharge charge) {}
+            int level, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+            @Nullable Message message,
+            @Nullable MessageCapacityCharge charge) {}
 
     private final QueueState queue;
     private final QueuePager pager;
@@ -63,9 +65,9 @@ public final class PagedMessageRemover {
         int share = index.firstShare();
         long expires = index.firstExpiresAt();
         MessageCapacityCharge charge;
-        if (position == QueueEntry.NOT_JOURNALED) {
-            charge = index.firstMessage().charge();
-            queue.memory.release(index.firstMessage());
+        if (index.firstMessage() instanceof Message pinned) {
+            charge = pinned.charge();
+            queue.memory.release(pinned);
         } else {
             charge = charges.take(position);
         }
@@ -88,7 +90,7 @@ public final class PagedMessageRemover {
         }
         long soonest = QueueEntry.NEVER;
         for (int level = 0; level < queue.ready.levels(); level++) {
-            PagedIndex index = queue.ready.paged(level);
+            PagedIndex index = queue.ready.findPaged(level);
             if (index != null && !index.isEmpty() && !pager.isLoading(level)) {
                 soonest = Math.min(soonest, index.minExpiresAt());
             }
@@ -103,7 +105,7 @@ public final class PagedMessageRemover {
         }
         List<RemovedPagedMessage> due = new ArrayList<>();
         for (int level = 0; level < queue.ready.levels() && due.size() < EXPIRY_BATCH; level++) {
-            PagedIndex index = queue.ready.paged(level);
+            PagedIndex index = queue.ready.findPaged(level);
             if (index == null || pager.isLoading(level)) {
                 continue;
             }

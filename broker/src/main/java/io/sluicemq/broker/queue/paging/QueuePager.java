@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.paging;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.message.RemovalReason;
@@ -15,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Pages a queue's ready messages out to the journal and back in. A new message goes straight to its level's
@@ -330,7 +333,7 @@ public final class QueuePager {
         pinned = 0;
         pinnedBytes = 0;
         for (int level = 0; level < ready.levels(); level++) {
-            PagedIndex index = ready.paged(level);
+            PagedIndex index = ready.findPaged(level);
             if (index != null) {
                 bytes += index.indexBytes();
                 pinned += index.pinned();
@@ -476,7 +479,7 @@ public final class QueuePager {
                     break;
                 }
             }
-            PagedIndex backlog = ready.paged(level);
+            PagedIndex backlog = ready.findPaged(level);
             if (index < count
                     && backlog != null
                     && backlog.contains(sequences[index])
@@ -486,7 +489,7 @@ public final class QueuePager {
         }
 
         @Override
-        public void onComplete(int read, IOException failure) {
+        public void onComplete(int read, @Nullable IOException failure) {
             if (startGeneration != generation) {
                 return; // purged meanwhile
             }
@@ -507,7 +510,7 @@ public final class QueuePager {
                 }
                 long location = index.firstLocation();
                 Message message = index.firstMessage();
-                if (location != PagedIndex.IN_MEMORY) {
+                if (message == null) {
                     // A pinned message was paged out during the read and needs another one.
                     if (decoded == null) {
                         break;
@@ -537,22 +540,22 @@ public final class QueuePager {
     }
 
     /** Removes a message from the paged index; {@code read} is its content unless it is pinned. */
-    public QueueEntry extract(int level, long sequence, Message read) {
+    public QueueEntry extract(int level, long sequence, @Nullable Message read) {
         EntryExtractor extractor = new EntryExtractor(level, sequence, read);
         ready.paged(level).remove(sequence, extractor);
         ready.addPagedCount(-1);
         updateMemoryUsage();
-        return extractor.entry;
+        return requireNonNull(extractor.entry);
     }
 
     private final class EntryExtractor implements PagedIndex.EntryVisitor {
 
         private final int level;
         private final long sequence;
-        private final Message read;
-        private QueueEntry entry;
+        private final @Nullable Message read;
+        private @Nullable QueueEntry entry;
 
-        EntryExtractor(int level, long sequence, Message read) {
+        EntryExtractor(int level, long sequence, @Nullable Message read) {
             this.level = level;
             this.sequence = sequence;
             this.read = read;
@@ -560,13 +563,14 @@ public final class QueuePager {
 
         @Override
         public void entry(
-                long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis, Message message) {
-            if (location == PagedIndex.IN_MEMORY) {
+                long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+                @Nullable Message message) {
+            if (message != null) {
                 entry = mapper.toEntry(message, sequence, PagedIndex.pinnedKey(level, sequence), share,
                         expiresAtMillis);
                 return;
             }
-            read.charge(charges.take(PagedIndex.position(location)));
+            requireNonNull(read).charge(charges.take(PagedIndex.position(location)));
             if (read.hasContent()) {
                 queue.memory.retain(read);
             } else {
@@ -688,7 +692,7 @@ public final class QueuePager {
     public long pagedBytes() {
         long bytes = 0;
         for (int level = 0; level < ready.levels(); level++) {
-            PagedIndex index = ready.paged(level);
+            PagedIndex index = ready.findPaged(level);
             bytes += index == null ? 0 : index.sizeBytes();
         }
         return bytes;

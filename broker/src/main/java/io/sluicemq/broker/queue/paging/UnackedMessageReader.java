@@ -10,6 +10,7 @@ import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.io.IOException;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Reads one paged-out unacknowledged message for a protocol that sends it again. The entry stays paged out. */
 @LoopOwned
@@ -18,12 +19,12 @@ public final class UnackedMessageReader implements QueueJournal.MessageReadCallb
     private final QueueState queue;
     private final QueueEntry entry;
     private final Loop caller;
-    private final Consumer<Message> callback;
+    private final Consumer<@Nullable Message> callback;
     private long location;
-    private Message message;
+    private @Nullable Message message;
 
     /** @param callback runs on {@code caller} with the message, or with null if it cannot be read */
-    public UnackedMessageReader(QueueState queue, QueueEntry entry, Loop caller, Consumer<Message> callback) {
+    public UnackedMessageReader(QueueState queue, QueueEntry entry, Loop caller, Consumer<@Nullable Message> callback) {
         this.queue = queue;
         this.entry = entry;
         this.caller = caller;
@@ -45,7 +46,7 @@ public final class UnackedMessageReader implements QueueJournal.MessageReadCallb
     }
 
     @Override
-    public void onComplete(int messages, IOException failure) {
+    public void onComplete(int messages, @Nullable IOException failure) {
         if (message == null && entry.position != location) {
             start(); // moved by compaction
             return;

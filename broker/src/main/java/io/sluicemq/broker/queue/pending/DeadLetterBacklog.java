@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Passes a queue's dead letters to its dead-letter sink, in order. A dead letter waits here while its message is
@@ -37,8 +38,8 @@ public final class DeadLetterBacklog {
      * @param location its {@link PagedIndex} location when it was added
      */
     private record WaitingDeadLetter(
-            Message message, long location, int share, int sizeBytes, MessageCapacityCharge charge,
-            DeadLetterEvent.Reason reason, String description, Completion completion) {
+            @Nullable Message message, long location, int share, int sizeBytes, @Nullable MessageCapacityCharge charge,
+            DeadLetterEvent.Reason reason, @Nullable String description, @Nullable Completion completion) {
 
         int memoryBytes() {
             return message == null ? Message.OVERHEAD_BYTES : sizeBytes;
@@ -75,8 +76,8 @@ public final class DeadLetterBacklog {
 
     /** Adds a message or placeholder. Its record, if any, must be registered as a pending dead letter. */
     void add(
-            Message message, DeadLetterEvent.Reason reason, String description, long location, int share,
-            Completion completion) {
+            Message message, DeadLetterEvent.Reason reason, @Nullable String description, long location, int share,
+            @Nullable Completion completion) {
         if (!queue.canPage() || waiting.isEmpty() && message.hasContent() && freeBytes() > 0) {
             queue.deadLetters.deadLetter(
                     message, reason, description, releaseIfTransient(location, share), share, completion);
@@ -103,7 +104,7 @@ public final class DeadLetterBacklog {
     }
 
     /** Like {@link #add}, for a message that expired in the paged index. */
-    public void addExpired(long location, int share, int sizeBytes, MessageCapacityCharge charge) {
+    public void addExpired(long location, int share, int sizeBytes, @Nullable MessageCapacityCharge charge) {
         append(new WaitingDeadLetter(null, location, share, sizeBytes, charge, DeadLetterEvent.Reason.EXPIRED, null,
                 null));
     }
@@ -214,7 +215,7 @@ public final class DeadLetterBacklog {
         }
 
         @Override
-        public void onComplete(int read, IOException failure) {
+        public void onComplete(int read, @Nullable IOException failure) {
             int sent = 0;
             for (; sent < count; sent++) {
                 WaitingDeadLetter first = waiting.getFirst();

@@ -10,6 +10,7 @@ import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Removes messages from a queue permanently, releasing each exactly once from its accounts, message memory and the
@@ -56,7 +57,7 @@ public final class DequeueHandler {
      * @param recorded whether an earlier journal record covers the removal
      * @param completion has one obligation met when the removal is final; may be null
      */
-    public void remove(QueueEntry entry, RemovalReason reason, boolean recorded, Completion completion) {
+    public void remove(QueueEntry entry, RemovalReason reason, boolean recorded, @Nullable Completion completion) {
         countRemoved(reason, 1);
         markRemoved(entry);
         if (!entry.capacityTransferred) {
@@ -71,7 +72,7 @@ public final class DequeueHandler {
 
     /** Removes a message that was taken out of the paged index and is not retained in message memory. */
     public void removePaged(
-            RemovalReason reason, long location, int share, int sizeBytes, MessageCapacityCharge charge) {
+            RemovalReason reason, long location, int share, int sizeBytes, @Nullable MessageCapacityCharge charge) {
         countRemoved(reason, 1);
         removeFromJournal(location, share, false, null);
         releaseAccounts(sizeBytes, charge);
@@ -126,7 +127,7 @@ public final class DequeueHandler {
     }
 
     /** Releases one message from the queue's account and from {@code charge}, which may be null. */
-    public void releaseAccounts(int sizeBytes, MessageCapacityCharge charge) {
+    public void releaseAccounts(int sizeBytes, @Nullable MessageCapacityCharge charge) {
         queue.account().release(queue.loop(), sizeBytes, 1);
         if (charge != null) {
             charge.onRemoved(queue.loop());
@@ -144,7 +145,7 @@ public final class DequeueHandler {
     }
 
     /** Removes the record at a {@link PagedIndex} location, if any; see {@link #remove}. */
-    public void removeFromJournal(long location, int share, boolean recorded, Completion completion) {
+    public void removeFromJournal(long location, int share, boolean recorded, @Nullable Completion completion) {
         boolean isTransient = PagedIndex.isTransient(location);
         if (isTransient) {
             queue.journal.releaseTransient(PagedIndex.position(location), share);
@@ -175,7 +176,7 @@ public final class DequeueHandler {
     }
 
     /** Dead-letters or drops an entry that is no longer ready. */
-    public void deadLetter(QueueEntry entry, DeadLetterEvent.Reason reason, Completion completion) {
+    public void deadLetter(QueueEntry entry, DeadLetterEvent.Reason reason, @Nullable Completion completion) {
         if (entry.capacityTransferred) {
             // The queue had no dead-letter address when the commit that rejects the entry was admitted.
             queue.counters().addDropped(reason);
@@ -192,13 +193,13 @@ public final class DequeueHandler {
     /** Dead-letters or drops a message that is not retained in message memory. Does not count a removal. */
     public void deadLetter(
             Message message, DeadLetterEvent.Reason reason, long position, int share, long expiresAtMillis,
-            Completion completion) {
+            @Nullable Completion completion) {
         deadLetter(message, reason, null, position, share, expiresAtMillis, false, completion);
     }
 
     private void deadLetter(
-            Message message, DeadLetterEvent.Reason reason, String description, long position, int share,
-            long expiresAtMillis, boolean committed, Completion completion) {
+            Message message, DeadLetterEvent.Reason reason, @Nullable String description, long position, int share,
+            long expiresAtMillis, boolean committed, @Nullable Completion completion) {
         // Producers keep causing overflow, so these dead letters must not accumulate without bound.
         if (queue.options().deadLetters(reason)
                 && (reason != DeadLetterEvent.Reason.MAX_LENGTH || !isDeadLetterBacklogFull())) {
@@ -223,7 +224,7 @@ public final class DequeueHandler {
      *
      * @param completion has one obligation met when the decision is durable; may be null
      */
-    public void recordDeadLetter(long location, Completion completion) {
+    public void recordDeadLetter(long location, @Nullable Completion completion) {
         boolean durable = location != QueueEntry.NOT_JOURNALED && !PagedIndex.isTransient(location);
         if (durable) {
             queue.journaled.markDeadLetter(location, queue.journal::recordFailedDelivery);

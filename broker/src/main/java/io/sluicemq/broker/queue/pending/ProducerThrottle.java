@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.pending;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -7,6 +9,7 @@ import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Throttles a queue's producers to the rate of fast consumers, so that publishing does not starve consuming of CPU.
@@ -38,8 +41,8 @@ public final class ProducerThrottle {
     private final Loop loop;
     private final Set<Producer> throttled = Collections.newSetFromMap(new IdentityHashMap<>());
     private boolean active;
-    private Producer latest;
-    private Loop.Timer timer;
+    private @Nullable Producer latest;
+    private Loop.@Nullable Timer timer;
     private long dequeued;
     private long sinceNanos;
     private boolean backingOff;
@@ -133,7 +136,7 @@ public final class ProducerThrottle {
         }
         active = false;
         latest = null;
-        timer.cancel();
+        requireNonNull(timer).cancel();
         for (Producer producer : throttled) {
             loop.send(producer.loop(), producer::unthrottle);
         }

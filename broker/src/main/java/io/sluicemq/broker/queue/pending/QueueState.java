@@ -21,6 +21,7 @@ import io.sluicemq.broker.queue.index.ExpiryIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.index.UnackedMessages;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The state that all parts of a queue share: its messages, its consumers and its access to the broker. The abstract
@@ -33,7 +34,7 @@ public abstract class QueueState implements QueueEntryOwner {
     /** Whether the queue and its persistent messages survive a restart. */
     public final boolean durable;
     /** The identity of the connection that has exclusive use of the queue or whose close deletes it, or null. */
-    public final Object owner;
+    public final @Nullable Object owner;
 
     public final QueueJournal journal;
     public final DeadLetterSink deadLetters;

@@ -3,4 +3,7 @@
  * {@code PendingMessages} counts the ready ones, {@code ProducerThrottle} slows producers while they accumulate, and
  * {@code DequeueHandler} releases or dead-letters those that leave.
  */
+@NullMarked
 package io.sluicemq.broker.queue.pending;
+
+import org.jspecify.annotations.NullMarked;

@@ -4,6 +4,7 @@ import io.sluicemq.broker.queue.entry.ConsumerActivityListener;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One consumer's activity since the last slow-consumer check. Owned by the queue's loop. {@link #minMessages} and
@@ -34,7 +35,7 @@ final class ConsumerProgress implements ConsumerActivityListener {
     boolean queryInFlight;
     boolean slow;
     long slowSinceNanos;
-    String exceededThresholds;
+    @Nullable String exceededThresholds;
     boolean disconnecting;
 
     ConsumerProgress(SlowConsumerSettings settings, QueueConsumer consumer, ReadyMessages ready) {

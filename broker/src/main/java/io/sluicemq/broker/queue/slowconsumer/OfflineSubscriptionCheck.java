@@ -9,6 +9,7 @@ import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.LagMeasurement;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Detects a subscription without consumers that exceeds a threshold for a whole period and is not shrinking (a client
@@ -26,7 +27,7 @@ final class OfflineSubscriptionCheck {
     private long previousMessages = WITHIN_THRESHOLDS;
     private boolean tooSlow;
     private long sinceNanos;
-    private String exceededThresholds;
+    private @Nullable String exceededThresholds;
 
     OfflineSubscriptionCheck(QueueState queue, OldestMessageAge ages, SlowConsumerListener listener) {
         this.queue = queue;

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the age of a queue's oldest ready message. A paged message counts as new until its record has been read. At
@@ -19,16 +20,18 @@ import java.util.concurrent.TimeUnit;
 @LoopOwned
 public final class OldestMessageAge {
 
+    private static final long[] NONE_KNOWN = {};
+
     private final ReadyMessages ready;
     private final Loop loop;
     private final QueueJournal journal;
     private boolean reading;
     /** The level where the next read starts: after the last unreadable head, so that it cannot starve the others. */
     private int nextLevel;
-    /** Sequence number of the cached head of each level; null before the first read. */
-    private long[] knownSequences;
+    /** Sequence number of the cached head of each level; empty before the first read. */
+    private long[] knownSequences = NONE_KNOWN;
     /** Ready time of the cached head of each level; 0 if none is cached. */
-    private long[] knownMillis;
+    private long[] knownMillis = NONE_KNOWN;
 
     OldestMessageAge(ReadyMessages ready, Loop loop, QueueJournal journal) {
         this.ready = ready;
@@ -73,11 +76,13 @@ public final class OldestMessageAge {
         if (first != null) {
             return readySinceMillis(first.message);
         }
-        return ready.hasPaged(level) ? readySinceMillis(ready.paged(level).firstMessage()) : Long.MAX_VALUE;
+        return ready.hasPaged(level) && ready.paged(level).firstMessage() instanceof Message pinned
+                ? readySinceMillis(pinned)
+                : Long.MAX_VALUE;
     }
 
     private boolean isKnown(int level) {
-        return knownMillis != null
+        return knownMillis.length > 0
                 && knownMillis[level] != 0
                 && knownSequences[level] == ready.paged(level).firstSequence();
     }
@@ -120,7 +125,7 @@ public final class OldestMessageAge {
 
         @Override
         public void onMessage(Message message) {
-            if (knownMillis == null) {
+            if (knownMillis.length == 0) {
                 knownSequences = new long[ready.levels()];
                 knownMillis = new long[ready.levels()];
             }
@@ -131,7 +136,7 @@ public final class OldestMessageAge {
         }
 
         @Override
-        public void onComplete(int messages, IOException failure) {
+        public void onComplete(int messages, @Nullable IOException failure) {
             reading = false;
             // An unreadable record is logged when it is read for delivery.
             nextLevel = received < requested ? (levels[received] + 1) % ready.levels() : 0;

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
 import io.sluicemq.base.LoopOwned;
+import org.jspecify.annotations.Nullable;
 
 /** Counts messages dropped by the {@code cycle} policy for a periodic log line. Each drop is reported once. */
 @LoopOwned
@@ -27,7 +28,7 @@ final class RingDropCounter {
     }
 
     /** Returns and resets the unreported drops; null if there are none or the interval has not elapsed. */
-    DropReport take(long nowNanos, long intervalNanos) {
+    @Nullable DropReport take(long nowNanos, long intervalNanos) {
         if (messages == 0 || nowNanos - sinceNanos < intervalNanos) {
             return null;
         }

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.EffectiveQueueLimits;
@@ -14,6 +16,7 @@ import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Detects a queue's slow consumers and applies the policy: disconnects them, blocks producers or only reports. A
@@ -36,7 +39,7 @@ public final class SlowConsumerDetector {
     private final RingDropCounter ringDrops = new RingDropCounter();
     private final OfflineSubscriptionCheck offline;
     private final SlowConsumerListener listener;
-    private SlowConsumerSettings settings;
+    private @Nullable SlowConsumerSettings settings;
     private SubscriptionKind kind = SubscriptionKind.NONE;
     private long checkedNanos;
     private long periodNanos;
@@ -58,12 +61,12 @@ public final class SlowConsumerDetector {
         return limits;
     }
 
-    public SlowConsumerSettings settings() {
+    public @Nullable SlowConsumerSettings settings() {
         return settings;
     }
 
     /** Replaces the settings (null disables detection); a change discards all observations. */
-    public void settings(SlowConsumerSettings next, SubscriptionKind subscription) {
+    public void settings(@Nullable SlowConsumerSettings next, SubscriptionKind subscription) {
         kind = subscription;
         if (next == null ? settings == null : next.equals(settings)) {
             if (settings != null && kind == SubscriptionKind.NONE) {
@@ -84,7 +87,7 @@ public final class SlowConsumerDetector {
     /** Called when the queue is no longer a subscription. */
     private void stopOfflineCheck() {
         boolean wasSlow = offline.isTooSlow();
-        offline.reset(settings, EndReason.SETTINGS_CHANGED);
+        offline.reset(activeSettings(), EndReason.SETTINGS_CHANGED);
         if (wasSlow) {
             unblockIfCaughtUp();
         }
@@ -114,11 +117,11 @@ public final class SlowConsumerDetector {
     /** Called after a consumer was removed; returns whether the queue must be deleted. */
     public boolean onConsumerRemoved(QueueConsumer consumer) {
         boolean lastDisconnected =
-                progress(consumer) != null && progress(consumer).disconnecting && !queue.consumers.hasNonBrowsing();
+                consumer.listener != null && progress(consumer).disconnecting && !queue.consumers.hasNonBrowsing();
         boolean delete = lastDisconnected && deletesQueue();
         if (lastDisconnected && !delete && kind == SubscriptionKind.DURABLE && progress(consumer).slow) {
             // The remaining backlog continues the same episode and is not reported again.
-            progress(consumer).slow = !offline.continueEpisode(settings, progress(consumer).slowSinceNanos);
+            progress(consumer).slow = !offline.continueEpisode(activeSettings(), progress(consumer).slowSinceNanos);
         }
         stopTracking(consumer, EndReason.REMOVED);
         if (settings != null) {
@@ -128,7 +131,7 @@ public final class SlowConsumerDetector {
     }
 
     private void stopTracking(QueueConsumer consumer, EndReason reason) {
-        if (progress(consumer) != null && progress(consumer).slow) {
+        if (consumer.listener != null && progress(consumer).slow) {
             reportEnd(consumer, reason, measure(consumer, false));
         }
         consumer.listener = null;
@@ -140,14 +143,14 @@ public final class SlowConsumerDetector {
     }
 
     private boolean deletesQueue() {
-        return settings.policy() == SlowConsumerPolicy.DELETE
+        return activeSettings().policy() == SlowConsumerPolicy.DELETE
                 && (kind == SubscriptionKind.TRANSIENT
-                        || kind == SubscriptionKind.DURABLE && settings.deletesDurable());
+                        || kind == SubscriptionKind.DURABLE && activeSettings().deletesDurable());
     }
 
     /** Notes whether a consumer is idle after the dispatch that follows a settlement or socket write. */
     public void checkIdle(QueueConsumer consumer) {
-        if (progress(consumer) != null && isIdle(consumer)) {
+        if (consumer.listener != null && isIdle(consumer)) {
             progress(consumer).idle = true;
         }
     }
@@ -174,7 +177,7 @@ public final class SlowConsumerDetector {
         findOldest();
         for (QueueConsumer consumer : new ArrayList<>(queue.consumers.all())) {
             // The action on one consumer may end others or delete the queue.
-            if (progress(consumer) != null && settings != null) {
+            if (consumer.listener != null && settings != null) {
                 check(consumer);
             }
         }
@@ -215,16 +218,16 @@ public final class SlowConsumerDetector {
 
     private void findOldest() {
         for (QueueConsumer consumer : queue.consumers.all()) {
-            if (progress(consumer) != null) {
+            if (consumer.listener != null) {
                 progress(consumer).oldestUnsettledMillis = Long.MAX_VALUE;
             }
         }
-        if (settings.maxAgeMillis() == SlowConsumerSettings.NONE) {
+        if (activeSettings().maxAgeMillis() == SlowConsumerSettings.NONE) {
             return;
         }
         QueueEntry entry = queue.unacked.oldest();
         for (int scanned = 0; entry != null && scanned < MAX_SCANNED; scanned++) {
-            ConsumerProgress progress = entry.consumer == null ? null : progress(entry.consumer);
+            ConsumerProgress progress = entry.consumer == null ? null : (ConsumerProgress) entry.consumer.listener;
             if (progress != null) {
                 progress.oldestUnsettledMillis =
                         Math.min(progress.oldestUnsettledMillis, OldestMessageAge.readySinceMillis(entry.message));
@@ -272,7 +275,7 @@ public final class SlowConsumerDetector {
             long sent = sink.sentBytes();
             consumer.clientLoop().send(queue.loop(), () -> {
                 progress.queryInFlight = false;
-                if (progress(consumer) != progress) {
+                if (consumer.listener != progress) {
                     return; // the consumer ended or the settings changed
                 }
                 boolean advanced = progress.sentBytes < 0 || progress.sentBytes != sent;
@@ -286,7 +289,7 @@ public final class SlowConsumerDetector {
     private LagMeasurement measure(QueueConsumer consumer, boolean withRate) {
         ConsumerProgress progress = progress(consumer);
         long oldest = progress.oldestUnsettledMillis;
-        if (settings.maxAgeMillis() != SlowConsumerSettings.NONE && progress.countsReady) {
+        if (activeSettings().maxAgeMillis() != SlowConsumerSettings.NONE && progress.countsReady) {
             oldest = Math.min(oldest, ages.oldestReadyMillis());
         }
         return new LagMeasurement(
@@ -298,7 +301,7 @@ public final class SlowConsumerDetector {
     private List<String> exceeded(QueueConsumer consumer, LagMeasurement lag) {
         ConsumerProgress progress = progress(consumer);
         long processed = progress.processedInPeriod();
-        SlowConsumerThresholds thresholds = new SlowConsumerThresholds(settings);
+        SlowConsumerThresholds thresholds = new SlowConsumerThresholds(activeSettings());
         // Extrapolate to all sharing consumers, so that only those doing less than their share are slow.
         long netDrain = progress.countsReady ? sharing * processed - arrived : processed;
         List<String> exceeded = thresholds.exceeded(lag, progress.minMessages, progress.minBytes, netDrain);
@@ -323,7 +326,7 @@ public final class SlowConsumerDetector {
         ConsumerProgress progress = progress(consumer);
         if (exceeded.isEmpty()) {
             // Blocking producers shortens the queue, so only running idle proves that the consumer caught up.
-            if (progress.slow && (wasIdle || settings.policy() != SlowConsumerPolicy.FLOW)) {
+            if (progress.slow && (wasIdle || activeSettings().policy() != SlowConsumerPolicy.FLOW)) {
                 reportEnd(consumer, EndReason.RECOVERED, lag);
             }
             return;
@@ -335,7 +338,7 @@ public final class SlowConsumerDetector {
             progress.exceededThresholds = String.join(", ", exceeded);
             listener.onSlow(event(consumer, lag, exceeded, progress.slowSinceNanos), action());
         }
-        switch (settings.policy()) {
+        switch (activeSettings().policy()) {
             case DELETE -> disconnect(consumer);
             case FLOW -> blockProducers(newlySlow, lag, consumer);
             case CYCLE, NOTIFY -> {}
@@ -343,9 +346,9 @@ public final class SlowConsumerDetector {
     }
 
     private Action action() {
-        return switch (settings.policy()) {
+        return switch (activeSettings().policy()) {
             case DELETE ->
-                kind == SubscriptionKind.DURABLE && !settings.deletesDurable()
+                kind == SubscriptionKind.DURABLE && !activeSettings().deletesDurable()
                         ? Action.DISCONNECT_AND_KEEP
                         : Action.DISCONNECT;
             case FLOW -> Action.BLOCK;
@@ -356,7 +359,7 @@ public final class SlowConsumerDetector {
     private void disconnect(QueueConsumer consumer) {
         progress(consumer).disconnecting = true;
         ConsumerTarget sink = consumer.sink();
-        ConsumerTarget.DisconnectScope scope = settings.disconnectScope();
+        ConsumerTarget.DisconnectScope scope = activeSettings().disconnectScope();
         // Deferred, because on the same loop it would remove the consumer in the middle of the check.
         queue.loop().execute(() -> queue.loop().send(consumer.clientLoop(), () -> sink.disconnectSlowConsumer(scope)));
     }
@@ -364,8 +367,8 @@ public final class SlowConsumerDetector {
     /** Caps the queue at its current length, and halves the cap while the oldest message is too old. */
     private void blockProducers(boolean newlySlow, LagMeasurement lag, QueueConsumer consumer) {
         long used = Math.max(1, queue.account().usedMessages());
-        boolean tooOld =
-                settings.maxAgeMillis() != SlowConsumerSettings.NONE && lag.oldestMillis() > settings.maxAgeMillis();
+        long maxAgeMillis = activeSettings().maxAgeMillis();
+        boolean tooOld = maxAgeMillis != SlowConsumerSettings.NONE && lag.oldestMillis() > maxAgeMillis;
         if (newlySlow && !limits.isBlocking()) {
             limits.block(used, blockedReason(consumer));
         } else if (tooOld) {
@@ -378,7 +381,7 @@ public final class SlowConsumerDetector {
             return;
         }
         for (QueueConsumer consumer : queue.consumers.all()) {
-            if (progress(consumer) != null && progress(consumer).slow) {
+            if (consumer.listener != null && progress(consumer).slow) {
                 limits.blockReason(blockedReason(consumer)); // a different consumer may be the cause now
                 return;
             }
@@ -402,19 +405,20 @@ public final class SlowConsumerDetector {
             QueueConsumer consumer, LagMeasurement lag, List<String> exceeded, long sinceNanos) {
         int others = queue.consumers.size() - (consumer.hasEnded() ? 0 : 1);
         return new SlowConsumerEvent(
-                queue.name(), queue.account().virtualHost(), consumer.client(), consumer.spec().tag(), settings, lag,
+                queue.name(), queue.account().virtualHost(), consumer.client(), consumer.spec().tag(), activeSettings(),
+                lag,
                 exceeded,
                 TimeUnit.NANOSECONDS.toMillis(queue.loop().nanoTime() - sinceNanos), others);
     }
 
     private void applyOfflinePolicy() {
-        Action action = switch (settings.policy()) {
+        Action action = switch (activeSettings().policy()) {
             case DELETE ->
                 !deletesQueue() ? Action.KEEP : queue.owner != null ? Action.KEEP_FOR_OWNER : Action.DELETE;
             case FLOW -> Action.BLOCK;
             case CYCLE, NOTIFY -> Action.NONE;
         };
-        offline.report(settings, action);
+        offline.report(activeSettings(), action);
         switch (action) {
             case DELETE -> queue.remove();
             case BLOCK -> limits.block(Math.max(1, queue.account().usedMessages()), offline.blockedReason());
@@ -430,8 +434,8 @@ public final class SlowConsumerDetector {
     }
 
     /** Returns a consumer's current lag; null if detection is disabled. */
-    public LagMeasurement currentLag(QueueConsumer consumer) {
-        if (progress(consumer) == null || settings == null) {
+    public @Nullable LagMeasurement currentLag(QueueConsumer consumer) {
+        if (consumer.listener == null || settings == null) {
             return null;
         }
         ConsumerProgress progress = progress(consumer);
@@ -444,13 +448,18 @@ public final class SlowConsumerDetector {
 
     /** Returns how long a consumer has been slow; negative if it is not. */
     public long slowMillis(QueueConsumer consumer) {
-        return progress(consumer) == null || !progress(consumer).slow
+        return consumer.listener == null || !progress(consumer).slow
                 ? -1
                 : TimeUnit.NANOSECONDS.toMillis(queue.loop().nanoTime() - progress(consumer).slowSinceNanos);
     }
 
-    /** Returns null while detection is disabled. Only this class sets a consumer's listener. */
+    /** Call only for a consumer that has a listener, which only this class sets. */
     private static ConsumerProgress progress(QueueConsumer consumer) {
-        return (ConsumerProgress) consumer.listener;
+        return (ConsumerProgress) requireNonNull(consumer.listener);
+    }
+
+    /** Call only while detection is enabled. */
+    private SlowConsumerSettings activeSettings() {
+        return requireNonNull(settings);
     }
 }

@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.slowconsumer;
 
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Describes a consumer or offline subscription that has become slow or is no longer slow.
@@ -13,7 +14,8 @@ import java.util.List;
  * @param others the number of other consumers of the queue
  */
 public record SlowConsumerEvent(
-        String queue, String virtualHost, Object client, String tag, SlowConsumerSettings settings, LagMeasurement lag,
+        String queue, String virtualHost, @Nullable Object client, String tag, SlowConsumerSettings settings,
+        LagMeasurement lag,
         List<String> exceeded, long sinceMillis, int others) {
 
     /**

@@ -3,4 +3,7 @@
  * applies the policy: it disconnects the consumer, deletes the subscription, blocks producers or only reports. See
  * docs/guides/slow-consumers.md.
  */
+@NullMarked
 package io.sluicemq.broker.queue.slowconsumer;
+
+import org.jspecify.annotations.NullMarked;
