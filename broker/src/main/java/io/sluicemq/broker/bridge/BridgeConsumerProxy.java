@@ -52,7 +52,7 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
                 response.failed(queue.loop(), links.session.host().noQueue(spec.queue()));
                 return;
             }
-            consumer = queue.links().open(spec, client);
+            consumer = queue.bridges().open(spec, client);
             response.complete(queue.loop(), queue.consumers().subscribe(opened().consumer()), this);
             queue.consumers().startDeliveries(opened().consumer());
         });

@@ -27,8 +27,8 @@ public record InDoubtQuery(
         }
         LoopContext context = contexts.get(index);
         here.send(context.loop, () -> {
-            for (Queue queue : context.queues.stream().filter(Queue::hasLinks).toList()) {
-                queue.links().inDoubt(release, found::add);
+            for (Queue queue : context.queues.stream().filter(Queue::hasBridges).toList()) {
+                queue.bridges().inDoubt(release, found::add);
             }
             visit(context.loop, index + 1, found);
         });

@@ -67,7 +67,7 @@ final class QueueWatch implements BridgeOperations.Watch, SessionBridgeOperation
         if (!closed) {
             WatchedQueue watched = new WatchedQueue(proxy);
             queues.put(proxy.queue().name(), watched);
-            proxy.run(loop, () -> proxy.queue().links().demand().add(watched));
+            proxy.run(loop, () -> proxy.queue().bridges().demand().add(watched));
         }
     }
 
@@ -77,7 +77,7 @@ final class QueueWatch implements BridgeOperations.Watch, SessionBridgeOperation
         links.resources.remove(this);
         loop.send(host.home().loop, () -> host.topologyListeners().remove(this));
         for (WatchedQueue each : queues.values()) {
-            each.proxy.run(loop, () -> each.proxy.queue().links().demand().remove(each));
+            each.proxy.run(loop, () -> each.proxy.queue().bridges().demand().remove(each));
         }
         queues.clear();
     }

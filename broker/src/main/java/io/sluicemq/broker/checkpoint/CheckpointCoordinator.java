@@ -341,8 +341,8 @@ public final class CheckpointCoordinator {
                         byte[] record = queue.persistence().tombstone().encode();
                         chunks.add(chunk(1 + Integer.BYTES + record.length)
                                 .put(CheckpointChunkType.TOPOLOGY).putInt(record.length).put(record).flip());
-                    } else if (snapshot != null && queue.hasLinks()) {
-                        queue.links().snapshot(transfers -> chunks.add(linkChunk(transfers)));
+                    } else if (snapshot != null && queue.hasBridges()) {
+                        queue.bridges().snapshot(transfers -> chunks.add(linkChunk(transfers)));
                     }
                     continue;
                 }

@@ -355,15 +355,15 @@ public final class Queue {
         return parts.prepared;
     }
 
-    public boolean hasLinks() {
-        return parts.links != null;
+    public boolean hasBridges() {
+        return parts.bridges != null;
     }
 
-    public QueueBridges links() {
+    public QueueBridges bridges() {
         parts.loop().assertCurrent();
-        if (parts.links == null) {
-            parts.links = new QueueBridges(parts, parts.dispatcher);
+        if (parts.bridges == null) {
+            parts.bridges = new QueueBridges(parts, parts.dispatcher);
         }
-        return parts.links;
+        return parts.bridges;
     }
 }

@@ -71,8 +71,8 @@ public final class QueueConsumerOperations {
             queue.remove();
             return;
         }
-        if (queue.links != null) {
-            queue.links.rescan();
+        if (queue.bridges != null) {
+            queue.bridges.rescan();
         }
         queue.expiryTimer.restart();
         queue.dispatcher.dispatch();
@@ -107,8 +107,8 @@ public final class QueueConsumerOperations {
      */
     public void drain(QueueConsumer consumer, Runnable callback) {
         queue.loop().assertCurrent();
-        if (queue.links != null && consumer.isLocal()) {
-            queue.links.demand().onDrain();
+        if (queue.bridges != null && consumer.isLocal()) {
+            queue.bridges.demand().onDrain();
         }
         queue.dispatcher.drain(consumer, callback);
     }
@@ -185,8 +185,8 @@ public final class QueueConsumerOperations {
             ifEmpty.run();
             return;
         }
-        if (queue.links != null && !receiver.isAdmin()) {
-            queue.links.demand().onGet();
+        if (queue.bridges != null && !receiver.isAdmin()) {
+            queue.bridges.demand().onGet();
         }
         queue.dispatcher.get(receiver, ifEmpty);
     }

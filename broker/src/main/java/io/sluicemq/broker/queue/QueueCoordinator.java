@@ -61,8 +61,8 @@ final class QueueCoordinator extends QueueState {
     /** Null unless this is a last-value queue. */
     final @Nullable LastValueIndex lastValues;
 
-    /** Null until a link to another broker uses the queue. */
-    @Nullable QueueBridges links;
+    /** Null until a bridge to another broker uses the queue. */
+    @Nullable QueueBridges bridges;
     /** Null until an XA branch uses the queue. */
     @Nullable PreparedMessages prepared;
     /** Null until the queue first changes. */
@@ -212,16 +212,16 @@ final class QueueCoordinator extends QueueState {
         if (lastValues != null) {
             lastValues.onLengthChanged();
         }
-        if (links != null) {
-            links.demand().onChanged();
+        if (bridges != null) {
+            bridges.demand().onChanged();
         }
     }
 
     @Override
     public void onDispatched(QueueEntry entry) {
         consumerTimeouts.onDispatched(entry);
-        if (links != null) {
-            links.demand().onDispatched(entry);
+        if (bridges != null) {
+            bridges.demand().onDispatched(entry);
         }
     }
 
@@ -277,8 +277,8 @@ final class QueueCoordinator extends QueueState {
             ConsumerTarget sink = consumer.sink();
             consumer.send(loop(), () -> sink.onCancelled("queue '" + name() + "' was deleted"));
         }
-        if (links != null) {
-            links.onRemoved();
+        if (bridges != null) {
+            bridges.onRemoved();
         }
     }
 }

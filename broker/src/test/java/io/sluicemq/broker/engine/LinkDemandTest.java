@@ -2,14 +2,14 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.consumer.ConsumerSpec;
-import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.DemandSource;
 import io.sluicemq.api.bridge.QueueDemand;
 import io.sluicemq.api.bridge.QueueWatchSpec;
 import io.sluicemq.api.bridge.QueueWatchSpec.Detail;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -87,7 +87,7 @@ class LinkDemandTest {
         client.declares("other", Map.of());
         client.declares("q-subscription", Map.of("x-topic", "t"));
         assertThat(watch.queues).containsOnlyKeys("q", "q2");
-        assertThat(broker.queue("other").hasLinks()).isFalse();
+        assertThat(broker.queue("other").hasBridges()).isFalse();
 
         client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply));
         client.does(watch.watch::close);
