@@ -56,7 +56,7 @@ class SpecReportTest {
 
     private static final Path OF_AMQP_1_0 = Path.of("..", "..", "protocol", "amqp10", "src", "test", "java");
 
-    private static final Path OF_HOSTILE_PEERS = Path.of("..", "hostile", "src", "test", "java");
+    private static final Path OF_HOSTILE_PEERS = Path.of("..", "system", "src", "test", "java");
 
     private static final String SYNCHRONOUS_ANSWER = "-ok";
 

@@ -12,7 +12,6 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
-import io.sluicemq.testkit.TcpProxy;
 import jakarta.jms.Connection;
 import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
@@ -179,26 +178,6 @@ class JmsAcknowledgeTest {
         assertThat(text(fourth)).isEqualTo("4");
         assertThat(fourth.getJMSRedelivered()).isFalse();
         assertThat(texts(consumer, 496)).containsExactly(numbers(5, 500));
-    }
-
-    @Test
-    @Spec("1.0 §2.6.6")
-    void shouldMarkRedeliveredAfterConnectionLoss(InteropFixture lab) throws Exception {
-        Queue queue = QpidJmsClient.queue(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        Session session = connection.createSession(Session.CLIENT_ACKNOWLEDGE);
-        send(session, queue, "m");
-        try (TcpProxy proxy = TcpProxy.to(lab.broker().host(), lab.broker().port())) {
-            Connection cut = QpidJmsClient.through(lab, proxy.port());
-            lab.closing(cut::close);
-            cut.start();
-            receive(cut.createSession(Session.CLIENT_ACKNOWLEDGE).createConsumer(queue));
-            proxy.reset();
-            Message again = receive(session.createConsumer(queue));
-            assertThat(again.getJMSRedelivered()).isTrue();
-            assertThat(again.getIntProperty(DELIVERY_COUNT)).isEqualTo(2);
-            again.acknowledge();
-        }
     }
 
     @ParameterizedTest

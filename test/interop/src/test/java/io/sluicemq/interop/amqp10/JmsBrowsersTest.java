@@ -92,21 +92,4 @@ class JmsBrowsersTest {
         assertThat(got).containsExactly(numbers(1, 1_000));
         assertThat(browse(browsing.createBrowser(queue))).isEmpty();
     }
-
-    @Test
-    @Spec("1.0 §3.5.7")
-    void shouldNotBrowseMessagesInTransaction(InteropFixture lab) throws Exception {
-        Queue queue = QpidJmsClient.queue(lab);
-        Connection connection = QpidJmsClient.connect(lab, "jms.prefetchPolicy.all=1");
-        Session session = connection.createSession(Session.SESSION_TRANSACTED);
-        send(session, queue, "not committed");
-        Session browsing = connection.createSession();
-        assertThat(browse(browsing.createBrowser(queue))).isEmpty();
-        session.commit();
-        assertThat(browse(browsing.createBrowser(queue))).containsExactly("not committed");
-        // A browser in a transacted session takes part in no transaction.
-        assertThat(browse(session.createBrowser(queue))).containsExactly("not committed");
-        session.rollback();
-        assertThat(browse(session.createBrowser(queue))).containsExactly("not committed");
-    }
 }

@@ -29,7 +29,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Selectors as Qpid JMS sends them, over properties and headers of every type. */
 @ExtendWith(InteropExtension.class)
@@ -91,33 +90,6 @@ class JmsSelectorsTest {
 
     @Test
     @Spec("1.0 §3.5.8")
-    @BugReport("QPID-8656 (Broker-J)")
-    void shouldNegateLikeWithThreeValuedLogic(InteropFixture lab) throws Exception {
-        Queue queue = QpidJmsClient.queue(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        Session session = connection.createSession();
-        MessageProducer producer = session.createProducer(queue);
-        for (String n : new String[] {"ab", "b", null}) {
-            for (Integer k : new Integer[] {1, 2, 3, null}) {
-                Message message = session.createTextMessage(n + "/" + k);
-                if (n != null) {
-                    message.setStringProperty("n", n);
-                }
-                if (k != null) {
-                    message.setIntProperty("k", k);
-                }
-                producer.send(message);
-            }
-        }
-        assertThat(matching(session, queue, "NOT (n LIKE 'a%')")).containsExactly("b/1", "b/2", "b/3", "b/null");
-        assertThat(matching(session, queue, "n NOT LIKE 'a%'")).containsExactly("b/1", "b/2", "b/3", "b/null");
-        assertThat(matching(session, queue, "NOT n LIKE 'a%' AND k = 1")).containsExactly("b/1");
-        assertThat(matching(session, queue, "k = 1 AND NOT (n LIKE '_b') OR k = 3"))
-                .containsExactly("ab/3", "b/1", "b/3", "null/3");
-    }
-
-    @Test
-    @Spec("1.0 §3.5.8")
     @BugReport({"QPID-5805 (cpp)", "QPID-5874 (cpp)"})
     void shouldReadEscapesInPatterns(InteropFixture lab) throws Exception {
         Queue queue = QpidJmsClient.queue(lab);
@@ -139,69 +111,5 @@ class JmsSelectorsTest {
         for (String blank : new String[] {null, "", "   "}) {
             assertThat(matching(session, queue, blank)).hasSize(4);
         }
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"n =", "= 1", "n LIKE 5", "(n = 1", "n BETWEEN 1", "n IN ()", "5", "n ! 1", "a b"})
-    @Spec({"1.0 §3.5.8", "1.0 §2.6.3"})
-    void shouldRefuseInvalidSelector(String selector, InteropFixture lab) throws Exception {
-        Queue queue = QpidJmsClient.queue(lab);
-        Session session = QpidJmsClient.connect(lab).createSession();
-        assertThatThrownBy(() -> session.createConsumer(queue, selector)).isInstanceOf(JMSException.class);
-        // The session remains usable.
-        QpidJmsClient.send(session, queue, "m");
-        assertThat(text(receive(session.createConsumer(queue)))).isEqualTo("m");
-    }
-
-    @Test
-    @Spec("1.0 §3.5.8")
-    void shouldNotBlockOthersWhenSelectorMatchesNothing(InteropFixture lab) throws Exception {
-        Queue queue = QpidJmsClient.queue(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        Session session = connection.createSession();
-        MessageConsumer nothing = connection.createSession().createConsumer(queue, "a = -1");
-        MessageConsumer evens = connection.createSession().createConsumer(queue, "even = TRUE");
-        MessageConsumer odds = connection.createSession().createConsumer(queue, "even = FALSE");
-        MessageProducer producer = session.createProducer(queue);
-        List<String> even = new ArrayList<>();
-        List<String> odd = new ArrayList<>();
-        for (int i = 0; i < 1_000; i++) {
-            Message message = session.createTextMessage(Integer.toString(i));
-            message.setBooleanProperty("even", i % 2 == 0);
-            message.setIntProperty("a", i);
-            producer.send(message);
-            (i % 2 == 0 ? even : odd).add(Integer.toString(i));
-        }
-        assertThat(texts(odds, 500)).containsExactlyElementsOf(odd);
-        assertThat(texts(evens, 500)).containsExactlyElementsOf(even);
-        shouldBeEmpty(nothing);
-    }
-
-    @Test
-    @Spec("1.0 §3.5.8")
-    void shouldConsumeFromMiddleOfQueue(InteropFixture lab) throws Exception {
-        Queue queue = QpidJmsClient.queue(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        Session session = connection.createSession();
-        MessageProducer producer = session.createProducer(queue);
-        for (int i = 0; i < 100; i++) {
-            Message message = session.createTextMessage(Integer.toString(i));
-            message.setIntProperty("n", i);
-            producer.send(message);
-        }
-        for (int i = 99; i >= 0; i -= 7) {
-            MessageConsumer consumer = session.createConsumer(queue, "n = " + i);
-            assertThat(text(receive(consumer))).isEqualTo(Integer.toString(i));
-            consumer.close();
-        }
-        MessageConsumer rest = session.createConsumer(queue);
-        List<String> left = new ArrayList<>();
-        for (int i = 0; i < 100; i++) {
-            if (i % 7 != 1) {
-                left.add(Integer.toString(i));
-            }
-        }
-        assertThat(texts(rest, left.size())).containsExactlyElementsOf(left);
-        shouldBeEmpty(rest);
     }
 }

@@ -51,28 +51,6 @@ class JmsTopicsTest {
 
     @Test
     @Spec("1.0 §3.5.3")
-    void shouldHaveSelectorsAndNoLocalOnSubscriptions(InteropFixture lab) throws Exception {
-        Topic topic = QpidJmsClient.topic(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        Connection other = QpidJmsClient.connect(lab);
-        Session session = connection.createSession();
-        MessageConsumer ones = session.createConsumer(topic, "a = 1");
-        MessageConsumer foreign = session.createConsumer(topic, null, true);
-        MessageConsumer foreignOnes = session.createConsumer(topic, "a = 1", true);
-        sendWith(session, topic, 1, "own 1");
-        sendWith(session, topic, 2, "own 2");
-        sendWith(other.createSession(), topic, 1, "other 1");
-        sendWith(other.createSession(), topic, 2, "other 2");
-        assertThat(texts(ones, 2)).containsExactly("own 1", "other 1");
-        assertThat(texts(foreign, 2)).containsExactly("other 1", "other 2");
-        assertThat(texts(foreignOnes, 1)).containsExactly("other 1");
-        shouldBeEmpty(ones);
-        shouldBeEmpty(foreign);
-        shouldBeEmpty(foreignOnes);
-    }
-
-    @Test
-    @Spec("1.0 §3.5.3")
     void shouldSubscribeToManyTopicsByAPattern(InteropFixture lab) throws Exception {
         String root = lab.name("root");
         Connection connection = QpidJmsClient.connect(lab);
@@ -310,24 +288,6 @@ class JmsTopicsTest {
         assertThat(text(receive(two))).isEqualTo("kept");
         four.close();
         ofB.unsubscribe(name);
-    }
-
-    @Test
-    @Spec("1.0 §3.5.3")
-    void shouldKeepUnacknowledgedSubscriptionMessages(InteropFixture lab) throws Exception {
-        Topic topic = QpidJmsClient.topic(lab);
-        Connection connection = QpidJmsClient.open(lab, lab.name("client"));
-        connection.start();
-        Session session = connection.createSession(Session.SESSION_TRANSACTED);
-        MessageConsumer consumer = session.createDurableConsumer(topic, SUBSCRIPTION);
-        send(connection.createSession(), topic, numbers(1, 10));
-        assertThat(texts(consumer, 10)).containsExactly(numbers(1, 10));
-        session.rollback();
-        assertThat(texts(consumer, 10)).containsExactly(numbers(1, 10));
-        session.commit();
-        shouldBeEmpty(consumer);
-        consumer.close();
-        session.unsubscribe(SUBSCRIPTION);
     }
 
     @Test

@@ -32,7 +32,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Transacted sessions with Qpid JMS. */
@@ -89,101 +88,6 @@ class JmsTransactionsTest {
     }
 
     @Test
-    @Spec({"1.0 §4.4.2", "1.0 §4.4.4.2"})
-    void shouldRedeliverAfterRollback(InteropFixture lab) throws Exception {
-        Queue queue = QpidJmsClient.queue(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        send(connection.createSession(), queue, numbers(1, 10));
-        Session session = transacted(connection);
-        MessageConsumer consumer = session.createConsumer(queue);
-        assertThat(texts(consumer, 2)).containsExactly("1", "2");
-        session.commit();
-        for (int round = 1; round <= 4; round++) {
-            for (int i = 3; i <= 6; i++) {
-                Message message = receive(consumer);
-                assertThat(text(message)).isEqualTo(Integer.toString(i));
-                assertThat(message.getJMSRedelivered()).isEqualTo(round > 1);
-                assertThat(message.getIntProperty("JMSXDeliveryCount")).isEqualTo(round);
-            }
-            session.rollback();
-        }
-        assertThat(texts(consumer, 8)).containsExactly(numbers(3, 10));
-        session.commit();
-        shouldBeEmpty(consumer);
-        session.commit();
-    }
-
-    @ParameterizedTest
-    @CsvSource({"false", "true"})
-    @Spec({"1.0 §4.4.1", "1.0 §4.4.2", "1.0 §4.4.4"})
-    @BugReport("QPID-4710 (cpp)")
-    void shouldRollBackOverSeveralLinks(boolean commits, InteropFixture lab) throws Exception {
-        Queue a = QpidJmsClient.queue(lab);
-        Queue b = QpidJmsClient.queue(lab);
-        Queue c = QpidJmsClient.queue(lab);
-        Queue d = QpidJmsClient.queue(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        Session plain = connection.createSession();
-        send(plain, c, numbers(1, 10));
-        send(plain, d, numbers(11, 20));
-        Session session = transacted(connection);
-        MessageProducer toA = session.createProducer(a);
-        MessageProducer toB = session.createProducer(b);
-        MessageConsumer fromC = session.createConsumer(c);
-        MessageConsumer fromD = session.createConsumer(d);
-        for (int i = 1; i <= 10; i++) {
-            toA.send(session.createTextMessage("a" + i));
-            assertThat(text(receive(fromC))).isEqualTo(Integer.toString(i));
-            toB.send(session.createTextMessage("b" + i));
-            assertThat(text(receive(fromD))).isEqualTo(Integer.toString(10 + i));
-        }
-        if (commits) {
-            session.commit();
-        } else {
-            session.rollback();
-        }
-        session.close();
-        assertThat(lab.depth(a.getQueueName())).isEqualTo(commits ? 10 : 0);
-        assertThat(lab.depth(b.getQueueName())).isEqualTo(commits ? 10 : 0);
-        Connection other = QpidJmsClient.connect(lab);
-        MessageConsumer elsewhereC = other.createSession().createConsumer(c);
-        MessageConsumer elsewhereD = other.createSession().createConsumer(d);
-        if (!commits) {
-            for (int i = 1; i <= 10; i++) {
-                Message message = receive(elsewhereC);
-                assertThat(text(message)).isEqualTo(Integer.toString(i));
-                assertThat(message.getJMSRedelivered()).isTrue();
-                message = receive(elsewhereD);
-                assertThat(text(message)).isEqualTo(Integer.toString(10 + i));
-                assertThat(message.getIntProperty("JMSXDeliveryCount")).isGreaterThan(1);
-            }
-        }
-        shouldBeEmpty(elsewhereC);
-        shouldBeEmpty(elsewhereD);
-    }
-
-    @Test
-    @Spec({"1.0 §4.2", "1.0 §4.4.2"})
-    void shouldRollBackOnConnectionLoss(InteropFixture lab) throws Exception {
-        Queue from = QpidJmsClient.queue(lab);
-        Queue to = QpidJmsClient.queue(lab);
-        Connection other = QpidJmsClient.connect(lab);
-        send(other.createSession(), from, numbers(1, 10));
-        try (TcpProxy proxy = TcpProxy.to(lab.broker().host(), lab.broker().port())) {
-            Connection connection = QpidJmsClient.through(lab, proxy.port());
-            lab.closing(connection::close);
-            connection.start();
-            Session session = transacted(connection);
-            assertThat(texts(session.createConsumer(from), 5)).containsExactly(numbers(1, 5));
-            send(session, to, numbers(1, 5));
-            proxy.reset();
-            assertThat(texts(other.createSession().createConsumer(from), 10)).containsExactly(numbers(1, 10));
-            assertThat(lab.depth(to.getQueueName())).isZero();
-            assertThatThrownBy(session::commit).isInstanceOf(JMSException.class);
-        }
-    }
-
-    @Test
     @Spec({"1.0 §4.2", "1.0 §2.6.7"})
     @BugReport("ARTEMIS-1039")
     @Tag("extended")
@@ -214,49 +118,6 @@ class JmsTransactionsTest {
         session.close();
         // Messages in flight to the consumer are requeued.
         InteropFixture.until("the others are left", () -> lab.depth(queue.getQueueName()) == ROUNDS - ROUNDS / 2);
-    }
-
-    @Test
-    @Spec({"1.0 §4.4.1", "1.0 §4.4.3"})
-    void shouldRunConcurrentTransactions(InteropFixture lab) throws Exception {
-        Queue queue = QpidJmsClient.queue(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        Session[] sessions = new Session[20];
-        for (int i = 0; i < sessions.length; i++) {
-            sessions[i] = transacted(connection);
-            send(sessions[i], queue, Integer.toString(i));
-        }
-        for (int i = sessions.length - 1; i >= 0; i--) {
-            if (i % 2 == 0) {
-                sessions[i].commit();
-            } else {
-                sessions[i].rollback();
-            }
-        }
-        MessageConsumer consumer = connection.createSession().createConsumer(queue);
-        for (int i = sessions.length - 2; i >= 0; i -= 2) {
-            assertThat(text(receive(consumer))).isEqualTo(Integer.toString(i));
-        }
-        shouldBeEmpty(consumer);
-    }
-
-    @Test
-    @Spec("1.0 §4.4.4.1")
-    void shouldCommitAfterItsProducersAndConsumersWereClosed(InteropFixture lab) throws Exception {
-        Queue from = QpidJmsClient.queue(lab);
-        Queue to = QpidJmsClient.queue(lab);
-        Connection connection = QpidJmsClient.connect(lab);
-        send(connection.createSession(), from, numbers(1, 4));
-        Session session = transacted(connection);
-        MessageConsumer consumer = session.createConsumer(from);
-        assertThat(texts(consumer, 2)).containsExactly("1", "2");
-        send(session, to, "sent");
-        consumer.close();
-        session.commit();
-        MessageConsumer left = connection.createSession().createConsumer(from);
-        assertThat(texts(left, 2)).containsExactly("3", "4");
-        shouldBeEmpty(left);
-        assertThat(lab.depth(to.getQueueName())).isEqualTo(1);
     }
 
     @Test

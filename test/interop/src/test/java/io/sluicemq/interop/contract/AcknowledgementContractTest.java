@@ -7,6 +7,7 @@ import io.sluicemq.interop.contract.ContractDestination.Kind;
 import io.sluicemq.interop.contract.ContractSession.AckMode;
 import io.sluicemq.interop.contract.ContractSession.Receiver;
 import io.sluicemq.interop.lab.Spec;
+import io.sluicemq.testkit.TcpProxy;
 import java.util.List;
 import java.util.Map;
 
@@ -87,6 +88,21 @@ class AcknowledgementContractTest {
         assertThat(first.text()).isEqualTo("2");
         assertThat(first.redelivered()).isTrue();
         next.expect("3", "4", "5", "marker");
+    }
+
+    @Contract(ContractFeature.ACKNOWLEDGEMENT)
+    @Spec("1.0 §2.6.6")
+    void shouldMarkRedeliveredAfterConnectionLoss(ContractFixture fixture) throws Exception {
+        ContractDestination queue = fixture.queue();
+        ContractSession other = fixture.confirmedSession();
+        other.send(queue, "m");
+        try (TcpProxy proxy = fixture.proxy()) {
+            fixture.connectThrough(proxy).session().consume(queue).expect("m");
+
+            proxy.reset();
+
+            fixture.assertDelivery(other.consume(queue).receive(), "m", 2);
+        }
     }
 
     @Contract(ContractFeature.TRANSACTIONS)

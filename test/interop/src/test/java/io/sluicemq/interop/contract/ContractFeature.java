@@ -7,6 +7,7 @@ enum ContractFeature {
     REQUEST_REPLY("Request-reply with every other client"),
     ACKNOWLEDGEMENT("Acknowledgement modes and redelivery"),
     TRANSACTIONS("Local transactions"),
+    PREFETCH("Prefetched messages after a rollback or after their consumer closes"),
     XA("[XA transactions](../guides/xa.md)"),
     DEAD_LETTERS("Expiry and dead-lettering"),
     SELECTORS("Selectors on queues and subscriptions"),

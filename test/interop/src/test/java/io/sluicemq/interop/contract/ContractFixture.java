@@ -8,6 +8,7 @@ import io.sluicemq.campaign.BrokerResourceCounts;
 import io.sluicemq.interop.contract.ContractDestination.Kind;
 import io.sluicemq.interop.contract.ContractSession.Receiver;
 import io.sluicemq.server.AddressOptions;
+import io.sluicemq.testkit.TcpProxy;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -66,10 +67,24 @@ final class ContractFixture {
 
     private ContractConnection open(ContractClient library, String user, String password, String id, boolean confirmed)
             throws Exception {
-        ContractConnection connection = library.driver.connect(
-                new ContractDriver.Settings(broker.server().amqpPort(), user, password, id, confirmed));
+        return open(library, new ContractDriver.Settings(broker.server().amqpPort(), user, password, id, confirmed));
+    }
+
+    private ContractConnection open(ContractClient library, ContractDriver.Settings settings) throws Exception {
+        ContractConnection connection = library.driver.connect(settings);
         connections.add(connection);
         return connection;
+    }
+
+    /** The caller closes the proxy. */
+    TcpProxy proxy() throws IOException {
+        return TcpProxy.to(broker.server().amqpPort());
+    }
+
+    /** Opens a connection that the test is going to cut. */
+    ContractConnection connectThrough(TcpProxy proxy) throws Exception {
+        return open(client, new ContractDriver.Settings(
+                proxy.port(), ContractBroker.USER, ContractBroker.PASSWORD, name("client"), false)).expectFailure();
     }
 
     /** Opens a session with client acknowledgement on a new connection. */
@@ -154,6 +169,10 @@ final class ContractFixture {
         });
     }
 
+    void awaitConsumers(long count) {
+        eventually(() -> assertThat(counters().consumers()).as("consumers").isEqualTo(count));
+    }
+
     void awaitQueues(long count) {
         eventually(() -> assertThat(counters().queues()).as("queues").isEqualTo(count));
     }
@@ -171,6 +190,15 @@ final class ContractFixture {
     void restart() throws Exception {
         closeConnections();
         broker.restart();
+    }
+
+    /** Asserts that this is the given delivery of a message, counted from 1. Not every client reports the count. */
+    void assertDelivery(ContractMessage message, String text, int count) {
+        assertThat(message.text()).isEqualTo(text);
+        assertThat(message.redelivered()).as("redelivered").isEqualTo(count > 1);
+        if (client == ContractClient.QPID_JMS || message.properties().containsKey("JMSXDeliveryCount")) {
+            assertThat(message.properties()).containsEntry("JMSXDeliveryCount", count);
+        }
     }
 
     static void eventually(ThrowingRunnable assertion) {

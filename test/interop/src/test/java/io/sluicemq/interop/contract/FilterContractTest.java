@@ -2,9 +2,12 @@ package io.sluicemq.interop.contract;
 
 import static io.sluicemq.interop.lab.InteropFixture.numbers;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.interop.contract.ContractDestination.Kind;
+import io.sluicemq.interop.contract.ContractSession.AckMode;
 import io.sluicemq.interop.contract.ContractSession.Receiver;
+import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.Spec;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSException;
@@ -14,8 +17,10 @@ import jakarta.jms.QueueBrowser;
 import jakarta.jms.TextMessage;
 import java.util.ArrayList;
 import java.util.Enumeration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
 /** Selectors, no-local, browsers and message groups. */
 class FilterContractTest {
@@ -149,6 +154,106 @@ class FilterContractTest {
         fixture.connectSubscriber().session().unsubscribe("even");
     }
 
+    @Contract(ContractFeature.SELECTORS)
+    @Spec("1.0 §3.5.8")
+    @BugReport("QPID-8656 (Broker-J)")
+    void shouldNegateLikeWithThreeValuedLogic(ContractFixture fixture) throws Exception {
+        ContractDestination queue = fixture.queue();
+        JmsContractSession session = fixture.jmsSession();
+        for (String n : new String[] {"ab", "b", null}) {
+            for (Integer k : new Integer[] {1, 2, 3, null}) {
+                Map<String, Object> properties = new HashMap<>();
+                properties.put("n", n);
+                properties.put("k", k);
+                properties.values().removeIf(Objects::isNull);
+                session.send(queue, ContractMessage.of(n + "/" + k, properties));
+            }
+        }
+        fixture.awaitStored(12);
+
+        assertThat(browse(session, queue, "NOT (n LIKE 'a%')")).containsExactly("b/1", "b/2", "b/3", "b/null");
+        assertThat(browse(session, queue, "n NOT LIKE 'a%'")).containsExactly("b/1", "b/2", "b/3", "b/null");
+        assertThat(browse(session, queue, "NOT n LIKE 'a%' AND k = 1")).containsExactly("b/1");
+        assertThat(browse(session, queue, "k = 1 AND NOT (n LIKE '_b') OR k = 3"))
+                .containsExactly("ab/3", "b/1", "b/3", "null/3");
+    }
+
+    @Contract(ContractFeature.SELECTORS)
+    @Spec({"1.0 §3.5.8", "1.0 §2.6.3"})
+    void shouldRefuseInvalidSelectorsAndKeepTheSession(ContractFixture fixture) throws Exception {
+        ContractDestination queue = fixture.queue();
+        JmsContractSession session = fixture.jmsSession();
+        for (String selector : List.of(
+                "n =", "= 1", "n LIKE 5", "(n = 1", "n BETWEEN 1", "n IN ()", "5", "n ! 1", "a b")) {
+            assertThatThrownBy(() -> session.consume(queue, selector, false), selector)
+                    .isInstanceOf(JMSException.class);
+
+            session.send(queue, selector);
+            Receiver receiver = session.consume(queue);
+            receiver.take(selector);
+            receiver.close();
+        }
+    }
+
+    @Contract(ContractFeature.SELECTORS)
+    @Spec("1.0 §3.5.8")
+    void shouldNotBlockOthersWhenASelectorMatchesNothing(ContractFixture fixture) throws Exception {
+        ContractDestination queue = fixture.queue();
+        ContractConnection connection = fixture.connect();
+        List<Receiver> receivers = new ArrayList<>();
+        for (String selector : List.of("n < 0", "n >= 500", "n < 500")) {
+            receivers.add(((JmsContractSession) connection.session(AckMode.AUTO)).consume(queue, selector, false));
+        }
+        ContractSession sending = connection.session(AckMode.TRANSACTED);
+
+        for (int n = 0; n < 500; n++) {
+            sendNumbers(sending, queue, n, n);
+            sendNumbers(sending, queue, 500 + n, 500 + n);
+        }
+        sending.commit();
+
+        receivers.get(1).expect(numbers(500, 999));
+        receivers.get(2).expect(numbers(0, 499));
+        assertThat(receivers.getFirst().poll(1)).isNull();
+    }
+
+    @Contract(ContractFeature.SELECTORS)
+    @Spec("1.0 §3.5.8")
+    void shouldConsumeFromTheMiddleOfAQueue(ContractFixture fixture) throws Exception {
+        ContractDestination queue = fixture.queue();
+        JmsContractSession session = fixture.jmsSession();
+        sendNumbers(session, queue, 0, 99);
+        List<String> remaining = new ArrayList<>(List.of(numbers(0, 99)));
+
+        for (int n = 99; n >= 0; n -= 7) {
+            Receiver receiver = session.consume(queue, "n = " + n, false);
+            receiver.take(remaining.remove(n));
+            receiver.close();
+        }
+
+        session.consume(queue).take(remaining.toArray(String[]::new));
+        fixture.awaitStored(0);
+    }
+
+    @Contract(ContractFeature.NO_LOCAL)
+    @Spec("1.0 §3.5.3")
+    void shouldCombineASelectorWithNoLocal(ContractFixture fixture) throws Exception {
+        ContractDestination topic = fixture.topic();
+        JmsContractSession session = fixture.jmsSession();
+        Receiver selected = session.consume(topic, "n % 2 = 1", false);
+        Receiver foreign = session.consume(topic, null, true);
+        Receiver both = session.consume(topic, "n % 2 = 1", true);
+
+        sendNumbers(session, topic, 1, 2);
+        selected.take("1");
+        sendNumbers(fixture.confirmedSession(), topic, 3, 4);
+
+        selected.take("3");
+        foreign.take("3", "4");
+        both.take("3");
+        fixture.awaitStored(0);
+    }
+
     @Contract(ContractFeature.NO_LOCAL)
     @Spec("1.0 §3.5.3")
     void shouldNotDeliverAConnectionsOwnMessages(ContractFixture fixture) throws Exception {
@@ -180,6 +285,25 @@ class FilterContractTest {
         assertThat(browse(session, queue, "n > 5")).isEmpty();
 
         session.consume(queue).expect(numbers(1, 5));
+    }
+
+    @Contract(ContractFeature.BROWSERS)
+    @Spec("1.0 §3.5.7")
+    void shouldBrowseOnlyCommittedMessages(ContractFixture fixture) throws Exception {
+        ContractDestination queue = fixture.queue();
+        ContractConnection connection = fixture.connect();
+        JmsContractSession transacted = (JmsContractSession) connection.session(AckMode.TRANSACTED);
+        JmsContractSession browsing = (JmsContractSession) connection.session();
+        transacted.send(queue, "m");
+        assertThat(browse(browsing, queue, null)).isEmpty();
+
+        transacted.commit();
+
+        assertThat(browse(browsing, queue, null)).containsExactly("m");
+        // A browser in a transacted session takes part in no transaction.
+        assertThat(browse(transacted, queue, null)).containsExactly("m");
+        transacted.rollback();
+        assertThat(browse(transacted, queue, null)).containsExactly("m");
     }
 
     @Contract(ContractFeature.GROUPS)

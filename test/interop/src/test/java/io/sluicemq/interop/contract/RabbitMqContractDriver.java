@@ -52,6 +52,7 @@ final class RabbitMqContractDriver implements ContractDriver {
     public Map<ContractFeature, String> unsupported() {
         return Stream.of(
                 ContractFeature.JMS_MESSAGES,
+                ContractFeature.PREFETCH,
                 ContractFeature.SELECTORS,
                 ContractFeature.BROWSERS,
                 ContractFeature.NO_LOCAL,

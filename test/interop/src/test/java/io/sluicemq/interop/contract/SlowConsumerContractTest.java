@@ -118,9 +118,12 @@ class SlowConsumerContractTest {
         applyPolicy(fixture, SlowConsumerPolicy.CYCLE);
         ContractDestination topic = fixture.retaining(Kind.TOPIC);
 
+        long dropped = fixture.counters().get(Counter.DROPPED_BY_POLICY);
         fixture.confirmedSession().send(topic, numbers(1, SENT));
+        fixture.awaitStored(THRESHOLD);
 
         fixture.consumeRetained(topic).take(numbers(SENT - THRESHOLD + 1, SENT));
         fixture.awaitStored(0);
+        assertThat(fixture.counters().get(Counter.DROPPED_BY_POLICY) - dropped).isEqualTo(SENT - THRESHOLD);
     }
 }

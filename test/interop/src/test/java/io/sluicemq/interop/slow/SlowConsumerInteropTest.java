@@ -1,7 +1,6 @@
 package io.sluicemq.interop.slow;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.AMQP;
@@ -25,13 +24,12 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.apache.qpid.jms.JmsTopic;
 import org.junit.jupiter.api.Test;
 
-/** Each slow consumer policy with the RabbitMQ Java client, and the delete policy with Qpid JMS for AMQP 1.0. */
+/** How the delete policy notifies the RabbitMQ Java client and Qpid JMS for AMQP 1.0. */
 class SlowConsumerInteropTest {
 
     private static final int COUNT = 50;
@@ -149,50 +147,6 @@ class SlowConsumerInteropTest {
                     .as("a durable subscription keeps unsettled messages").isEqualTo(COUNT + 1);
             assertThat(channel.isOpen()).isTrue();
             connection.close();
-        }
-    }
-
-    @Test
-    void shouldKeepTheLatestMessagesWithCycle() throws Exception {
-        try (EmbeddedBroker broker = start(SlowConsumerOptions.policy(SlowConsumerPolicy.CYCLE))) {
-            InteropFixture lab = InteropFixture.at(broker);
-            Connection connection = lab.connect();
-            Channel channel = connection.createChannel();
-            String queue = subscribe(channel, false);
-            channel.confirmSelect();
-            publish(channel, 3 * COUNT);
-            channel.waitForConfirmsOrDie(5_000);
-            assertThat(channel.queueDeclarePassive(queue).getMessageCount()).isEqualTo(COUNT);
-            List<String> received = consumeAll(channel, queue);
-            await().atMost(SOON).untilAsserted(() -> assertThat(received).hasSize(COUNT));
-            assertThat(received).startsWith("m" + 2 * COUNT).endsWith("m" + (3 * COUNT - 1));
-            assertThat(broker.counters().get(Counter.DROPPED_BY_POLICY)).isEqualTo(2 * COUNT);
-            connection.close();
-        }
-    }
-
-    @Test
-    void shouldBlockProducersUntilConsumerCatchesUp() throws Exception {
-        try (EmbeddedBroker broker = start(SlowConsumerOptions.policy(SlowConsumerPolicy.FLOW))) {
-            InteropFixture lab = InteropFixture.at(broker);
-            Channel slow = lab.connect().createChannel();
-            String queue = subscribe(slow, false);
-            slow.basicQos(10);
-            slow.basicConsume(queue, false, new StalledConsumer(slow));
-            Channel publisher = lab.connect().createChannel();
-            publisher.confirmSelect();
-            publish(publisher, COUNT + 1);
-            publisher.waitForConfirmsOrDie(5_000);
-            await().atMost(SOON).untilAsserted(() -> assertThat(broker.counters().get(Counter.SLOW_CONSUMERS)).isEqualTo(1));
-
-            publish(publisher, 1);
-            assertThatThrownBy(() -> publisher.waitForConfirms(500)).isInstanceOf(TimeoutException.class);
-            List<String> received = consumeAll(slow, queue);
-            slow.basicAck(0, true);
-            publisher.waitForConfirmsOrDie(5_000);
-            await().atMost(SOON).untilAsserted(() -> assertThat(received).contains("m" + COUNT, "m0"));
-            publisher.getConnection().close();
-            slow.getConnection().close();
         }
     }
 
