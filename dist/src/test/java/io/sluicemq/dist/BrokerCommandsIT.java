@@ -10,10 +10,10 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.impl.NetworkConnection;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.testkit.RefusingPort;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -637,16 +637,14 @@ class BrokerCommandsIT {
 
     @Test
     void shouldReportUnreachableBroker() throws Exception {
-        int free;
-        try (ServerSocket socket = new ServerSocket(0)) {
-            free = socket.getLocalPort();
+        try (RefusingPort refusing = new RefusingPort()) {
+            InProcessCli.Result nobody = InProcessCli.plain("status", "--url", "http://127.0.0.1:" + refusing.port());
+            assertThat(nobody.code()).isEqualTo(3);
+            assertThat(nobody.out()).isEmpty();
+            assertThat(nobody.err()).startsWith(
+                    "sluicemq status: cannot reach the broker at http://127.0.0.1:" + refusing.port() + ": connection refused\n")
+                    .contains("check that the broker is running").contains("--url");
         }
-        InProcessCli.Result nobody = InProcessCli.plain("status", "--url", "http://127.0.0.1:" + free);
-        assertThat(nobody.code()).isEqualTo(3);
-        assertThat(nobody.out()).isEmpty();
-        assertThat(nobody.err()).startsWith(
-                "sluicemq status: cannot reach the broker at http://127.0.0.1:" + free + ": connection refused\n")
-                .contains("check that the broker is running").contains("--url");
 
         InProcessCli.Result amqp =
                 InProcessCli.plain("get", "queues", "--url", "http://127.0.0.1:" + broker.amqpPort());

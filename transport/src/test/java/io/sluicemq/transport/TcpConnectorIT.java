@@ -9,6 +9,7 @@ import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.testkit.RefusingPort;
 import io.sluicemq.testkit.TestCertificates;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -58,14 +59,15 @@ class TcpConnectorIT {
 
     @Test
     void shouldReportARefusedConnectionAndAnUnknownHost() throws Exception {
-        ServerSocket closed = new ServerSocket(0, 1, LOOPBACK);
-        closed.close();
         TcpConnector unknown = new TcpConnector(loops, LONG, host -> {
             throw new UnknownHostException(host);
         });
 
-        assertThat(connect(connector, "amqp://b", closed, BridgeTlsConfig.DEFAULT)).isEqualTo("connection refused");
-        assertThat(connect(unknown, "amqp://b", closed, BridgeTlsConfig.DEFAULT)).isEqualTo("unknown host");
+        try (RefusingPort refusing = new RefusingPort()) {
+            String url = "amqp://b:" + refusing.port();
+            assertThat(connect(connector, url, BridgeTlsConfig.DEFAULT)).isEqualTo("connection refused");
+            assertThat(connect(unknown, url, BridgeTlsConfig.DEFAULT)).isEqualTo("unknown host");
+        }
     }
 
     @Test
@@ -124,7 +126,11 @@ class TcpConnectorIT {
     }
 
     private String connect(TcpConnector with, String host, ServerSocket server, BridgeTlsConfig tls) throws Exception {
-        BridgeUrl url = BridgeUrl.parse(host + ":" + server.getLocalPort()).orElseThrow();
+        return connect(with, host + ":" + server.getLocalPort(), tls);
+    }
+
+    private String connect(TcpConnector with, String address, BridgeTlsConfig tls) throws Exception {
+        BridgeUrl url = BridgeUrl.parse(address).orElseThrow();
         EchoClient client = new EchoClient();
         loops.get(0).execute(() -> with.connect(url, tls, loops.get(0), client));
         return client.result.get();

@@ -251,16 +251,13 @@ class MetricsEndpointIT {
     void shouldCacheScrapesForOneSecond() throws Exception {
         try (SluiceMQ broker = start("");
                 HttpTestClient http = new HttpTestClient(broker)) {
-            scrape(http); // the first loads classes
+            // Every collection has its own duration, so two scrapes agree only if the second came from the cache.
+            String duration = "sluicemq_scrape_duration_seconds";
+            Awaitility.await().atMost(Duration.ofSeconds(30))
+                    .until(() -> scrape(http).value(duration) == scrape(http).value(duration));
 
-            long began = System.nanoTime();
-            double first = scrape(http).value("sluicemq_scrape_duration_seconds");
-            double second = scrape(http).value("sluicemq_scrape_duration_seconds");
-
-            if (System.nanoTime() - began < Duration.ofMillis(900).toNanos()) {
-                assertThat(second).isEqualTo(first);
-            }
-            scrapeUntil(http, each -> each.value("sluicemq_scrape_duration_seconds") != second);
+            double cached = scrape(http).value(duration);
+            scrapeUntil(http, each -> each.value(duration) != cached);
         }
     }
 

@@ -2,11 +2,10 @@ package io.sluicemq.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.testkit.RefusingPort;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -135,16 +134,13 @@ class BenchCommandTest {
 
     @Test
     void shouldReportConnectionRefused() throws IOException {
-        int port;
-        try (ServerSocket closed = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            port = closed.getLocalPort();
+        try (RefusingPort refusing = new RefusingPort()) {
+            int code = execute("--uri", "amqp://user:secret@127.0.0.1:" + refusing.port());
+
+            assertThat(code).isEqualTo(1);
+            assertThat(err.toString().strip())
+                    .isEqualTo("bench: cannot connect to amqp://127.0.0.1:" + refusing.port() + ": Connection refused");
         }
-
-        int code = execute("--uri", "amqp://user:secret@127.0.0.1:" + port);
-
-        assertThat(code).isEqualTo(1);
-        assertThat(err.toString().strip())
-                .isEqualTo("bench: cannot connect to amqp://127.0.0.1:" + port + ": Connection refused");
     }
 
     @Test

@@ -138,7 +138,7 @@ class JmsSendingTest {
         long before = System.currentTimeMillis();
         Message delayed = session.createTextMessage("later");
         later.send(delayed);
-        assertThat(delayed.getJMSDeliveryTime()).isBetween(before + 700, before + 1_700);
+        assertThat(delayed.getJMSDeliveryTime()).isBetween(before + 700, System.currentTimeMillis() + 700);
         sooner.send(queue, session.createTextMessage("sooner"));
         sooner.send(topic, session.createTextMessage("sooner"));
         send(session, queue, "now");

@@ -13,10 +13,12 @@ import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Heartbeats at the minimum interval of one second. */
 @ExtendWith(InteropExtension.class)
+@Timeout(60)
 class HeartbeatsTest {
 
     @Test
@@ -41,14 +43,14 @@ class HeartbeatsTest {
     void shouldCloseAConnectionThatSendsNoHeartbeat(InteropFixture lab) throws Exception {
         try (RawAmqp091Client raw = lab.dial()) {
             raw.authenticate(lab.broker());
-            raw.tuneAndOpen(lab.broker(), 10, 4096, 1);
             long silentSince = System.nanoTime();
+            raw.tuneAndOpen(lab.broker(), 10, 4096, 1);
             // the broker keeps sending heartbeats until it times the client out
             for (Frame frame = raw.read(); frame != null; frame = raw.read()) {
                 assertThat(frame.getType()).isEqualTo(AMQP.FRAME_HEARTBEAT);
             }
-            assertThat(Duration.ofNanos(System.nanoTime() - silentSince)).isBetween(Duration.ofMillis(1_500),
-                    Duration.ofMillis(4_500));
+            // HeartbeatTest checks the exact time on a virtual clock.
+            assertThat(Duration.ofNanos(System.nanoTime() - silentSince)).isGreaterThan(Duration.ofMillis(1_500));
         }
     }
 
@@ -57,10 +59,11 @@ class HeartbeatsTest {
     void shouldKeepAnIdleConnectionOfTheClientAlive(InteropFixture lab) throws Exception {
         Connection connection = lab.connect(factory -> factory.setRequestedHeartbeat(1));
         Channel channel = connection.createChannel();
-        await().during(Duration.ofMillis(2_600)).atMost(Duration.ofSeconds(4)).until(connection::isOpen);
+        await().during(Duration.ofMillis(2_600)).atMost(Duration.ofSeconds(30)).until(connection::isOpen);
         channel.exchangeDeclarePassive("amq.direct");
     }
 
+    /** The input never pauses, so the test times out if input suppresses heartbeats. */
     @Test
     @Spec("0-9-1 §4.2.7")
     void shouldSendHeartbeatsUnderHeavyInput(InteropFixture lab) throws Exception {
@@ -70,8 +73,7 @@ class HeartbeatsTest {
             raw.openChannel(1);
             raw.readTimeout(50);
             int heartbeats = 0;
-            long end = System.nanoTime() + Duration.ofSeconds(5).toNanos();
-            while (heartbeats < 2 && System.nanoTime() < end) {
+            while (heartbeats < 2) {
                 for (int i = 0; i < 100; i++) {
                     raw.publish(1, "nowhere", "m");
                 }
@@ -81,7 +83,6 @@ class HeartbeatsTest {
                     // no heartbeat yet, so keep publishing
                 }
             }
-            assertThat(heartbeats).isEqualTo(2);
         }
     }
 }

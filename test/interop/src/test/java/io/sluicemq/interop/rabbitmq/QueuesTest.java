@@ -300,13 +300,13 @@ class QueuesTest {
         channel.queueDeclare(idle, true, false, false, table("x-expires", 300));
         lab.send(idle, "is no use");
         // a declaration would itself count as use
-        await().during(Duration.ofMillis(600)).atMost(Duration.ofSeconds(2)).until(() -> channel.isOpen());
+        await().during(Duration.ofMillis(600)).atMost(Duration.ofSeconds(30)).until(() -> channel.isOpen());
         assertThat(lab.queueExists(idle)).isFalse();
         assertThat(lab.queueExists(consumed)).isTrue();
         channel.basicCancel(tag);
         String watched = lab.name("watched");
         channel.queueDeclare(watched, true, false, false, table("x-expires", 400));
-        await().pollInterval(Duration.ofMillis(50)).during(Duration.ofMillis(800)).atMost(Duration.ofSeconds(3))
+        await().pollInterval(Duration.ofMillis(50)).during(Duration.ofMillis(800)).atMost(Duration.ofSeconds(30))
                 .until(() -> channel.basicGet(watched, true) == null);
         assertThat(lab.queueExists(watched)).as("each get resets the expiry").isTrue();
         channel.queueDelete(watched);

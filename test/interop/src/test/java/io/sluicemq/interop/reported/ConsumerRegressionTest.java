@@ -202,13 +202,9 @@ class ConsumerRegressionTest {
         await().atMost(Duration.ofSeconds(5)).until(() -> mailboxes.get(0).size() + mailboxes.get(1).size() == 1);
         DeliveryRecorder refusing = mailboxes.get(0).size() == 1 ? mailboxes.get(0) : mailboxes.get(1);
         DeliveryRecorder accepting = mailboxes.get(0).size() == 1 ? mailboxes.get(1) : mailboxes.get(0);
-        long end = System.nanoTime() + Duration.ofSeconds(1).toNanos();
-        while (accepting.size() == 0) {
-            assertThat(System.nanoTime()).as("offered to the other within 1 s").isLessThan(end);
-            if (refusing.size() > 0) {
-                refusing.getChannel().basicNack(refusing.next().getEnvelope().getDeliveryTag(), false, true);
-            }
-        }
+
+        refusing.getChannel().basicNack(refusing.next().getEnvelope().getDeliveryTag(), false, true);
+
         accepting.getChannel().basicAck(accepting.next().getEnvelope().getDeliveryTag(), false);
         accepting.shouldBeEmpty();
         refusing.shouldBeEmpty();

@@ -88,10 +88,8 @@ class SlowConsumerRegressionTest {
         channel.basicQos(10);
         DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, false);
         mailbox.next(10);
-        long start = System.nanoTime();
-        InteropFixture.until("the consumer is detected as slow", () -> broker.counters().get(Counter.SLOW_CONSUMERS) == 1);
-        // Two periods, plus a margin for a busy machine.
-        assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(PERIOD.multipliedBy(2).plusSeconds(2));
+        sentinels.awaitChecks();
+        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS)).as("detected within three checks").isEqualTo(1);
         assertThat(channel.isOpen()).isTrue();
 
         AmqpCloseReason.of(channel, () -> rule(paged.slowConsumer(rate(SlowConsumerPolicy.DELETE))))

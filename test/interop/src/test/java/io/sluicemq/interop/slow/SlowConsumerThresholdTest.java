@@ -104,7 +104,7 @@ class SlowConsumerThresholdTest {
         shouldDisconnectOnlyAboveThreshold(queue);
     }
 
-    /** The threshold applies to the age of the oldest message. */
+    /** The threshold applies to the oldest message. The broker's unit test checks the latest time on a virtual clock. */
     @Test
     void shouldDisconnectOnlyAboveMessageAge() throws Exception {
         String queue = lab.queue();
@@ -115,7 +115,7 @@ class SlowConsumerThresholdTest {
         Channel channel = lab.connect().createChannel();
         channel.basicQos(PREFETCH);
         AmqpCloseReason.of(channel, () -> InteropFixture.consume(channel, queue, false)).shouldBe(TOO_SLOW);
-        assertThat(Duration.ofNanos(System.nanoTime() - start)).isBetween(age, age.multipliedBy(5));
+        assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThanOrEqualTo(age);
     }
 
     @Test

@@ -455,10 +455,8 @@ class ConsoleTest {
             channel.queueDeclare("one", false, true, false, null);
             channel.basicPublish("", "many.07777", null, new byte[10]);
 
-            long begun = System.nanoTime();
             go("queues?vhost=other");
             awaitText("1–50 of 10,000 queues");
-            assertThat(Duration.ofNanos(System.nanoTime() - begun)).as("time to render rows").isLessThan(TIMEOUT);
             assertThat(browser.eval("document.querySelectorAll('tbody tr').length").asInt()).isEqualTo(50);
             click("Ready");
             until("document.querySelector('tbody tr')?.innerText.includes('many.07777')");

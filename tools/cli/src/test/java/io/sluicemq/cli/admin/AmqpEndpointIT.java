@@ -8,6 +8,7 @@ import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.cli.http.BrokerUnreachableException;
 import io.sluicemq.cli.http.HttpClientConfig;
 import io.sluicemq.cli.http.TrustStoreLoader;
+import io.sluicemq.testkit.RefusingPort;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -78,11 +79,9 @@ class AmqpEndpointIT {
 
     @Test
     void shouldReportConnectionRefused() throws Exception {
-        int free;
-        try (ServerSocket socket = new ServerSocket(0)) {
-            free = socket.getLocalPort();
+        try (RefusingPort refusing = new RefusingPort()) {
+            assertThat(unreachable(refusing.port(), false, null)).hasMessageEndingWith(": connection refused");
         }
-        assertThat(unreachable(free, false, null)).hasMessageEndingWith(": connection refused");
     }
 
     /** Sends an HTTP 400 on every connection. */
