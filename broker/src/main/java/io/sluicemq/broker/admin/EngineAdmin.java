@@ -483,15 +483,17 @@ public final class EngineAdmin implements BrokerAdmin {
         });
     }
 
-    /** Records an event and an audit log line if the action succeeds. */
+    /** Records an event and an audit log line if the action succeeds, before its caller can see the result. */
     private <T> CompletableFuture<T> audited(
             AdminCaller actor, String virtualHost, String subject, String description, CompletableFuture<T> action) {
-        action.thenRun(() -> {
+        CompletableFuture<T> recorded = action.thenApply(result -> {
             recordEvent(BrokerEvent.Kind.ADMIN_ACTION, virtualHost, subject, actor + " " + description);
             AuditLogger.logChange(LogEvent.ADMIN_ACTION, actor.toString(),
                     description + " '" + subject + "' in vhost '" + virtualHost + "'");
+            return result;
         });
-        return action;
+        recorded.whenComplete((_, _) -> action.cancel(false)); // passes on a cancellation; otherwise the action is done
+        return recorded;
     }
 
     @Override
