@@ -28,13 +28,6 @@ public sealed class Message {
 
     private static final int MAX_GROUP_LENGTH = 64;
 
-    /** A publisher that its messages must not retain, because they can outlive its connection. */
-    public interface PublishingSession {
-
-        /** Returns the same reference to this object on every call. */
-        WeakReference<?> weakReference();
-    }
-
     private static final int MAX_OTHER_KEY_CHARACTERS = 128 * 1024;
 
     /** Null only in a {@link #placeholder}. */
@@ -48,7 +41,7 @@ public sealed class Message {
     private final boolean durable;
     private final byte priority;
     private final long ttlMillis;
-    private final @Nullable Object publisher;
+    private final @Nullable WeakReference<ConnectionIdentity> publisher;
     private final List<DeadLetterEvent> deaths;
     private List<String> hiddenKeys = List.of();
     private List<String> path = List.of();
@@ -79,7 +72,7 @@ public sealed class Message {
             boolean durable,
             int priority,
             long ttlMillis,
-            @Nullable Object publisher) {
+            @Nullable ConnectionIdentity publisher) {
         this(
                 format,
                 exchange,
@@ -104,7 +97,7 @@ public sealed class Message {
             boolean durable,
             int priority,
             long ttlMillis,
-            @Nullable Object publisher,
+            @Nullable ConnectionIdentity publisher,
             List<DeadLetterEvent> deaths) {
         this.format = format;
         this.exchange = exchange;
@@ -115,7 +108,7 @@ public sealed class Message {
         this.durable = durable;
         this.priority = (byte) Math.min(priority, 0xFF);
         this.ttlMillis = ttlMillis;
-        this.publisher = publisher instanceof PublishingSession session ? session.weakReference() : publisher;
+        this.publisher = publisher == null ? null : publisher.weakReference();
         this.deaths = deaths;
     }
 
@@ -278,8 +271,8 @@ public sealed class Message {
     }
 
     /** Returns the publishing session; it may be null once that has closed. */
-    public @Nullable Object publisher() {
-        return publisher instanceof WeakReference<?> reference ? reference.get() : publisher;
+    public @Nullable ConnectionIdentity publisher() {
+        return publisher == null ? null : publisher.get();
     }
 
     /** Returns the dead-letter history, newest first; empty if the message was never dead-lettered. */

@@ -5,6 +5,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.consumer.ConsumerOperations;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerOperations;
@@ -25,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * describe) need no permission.
  */
 @LoopOwned
-public interface BrokerSession {
+public interface BrokerSession extends ConnectionIdentity {
 
     Loop loop();
 

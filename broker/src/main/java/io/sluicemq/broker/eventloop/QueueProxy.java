@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
@@ -83,7 +84,7 @@ public record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
     }
 
     /** Creates a client's consumer of this queue, without subscribing it. */
-    public QueueConsumer newConsumer(ConsumerSpec spec, ConsumerTarget target, Loop clientLoop, Object client) {
+    public QueueConsumer newConsumer(ConsumerSpec spec, ConsumerTarget target, Loop clientLoop, ConnectionIdentity client) {
         QueueConsumer consumer = new QueueConsumer(spec, target, clientLoop, client);
         if (queue.journal().isReplicated()) {
             consumer.holdDeliveries(home.loop, home::whenDurable);

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.memory;
 
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.Loop;
@@ -102,7 +103,7 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
     }
 
     @Override
-    public OutputHold holdOutput(@Nullable Object client, Message message, boolean retained) {
+    public OutputHold holdOutput(@Nullable ConnectionIdentity client, Message message, boolean retained) {
         byte[] content = message.headerBytes() > message.bodyBytes() ? message.header() : message.body();
         return budget.unsent().hold(
                 client instanceof UnsentMessageBudget.Receiver receiver ? receiver : null,

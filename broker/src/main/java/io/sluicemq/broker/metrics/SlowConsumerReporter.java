@@ -19,12 +19,6 @@ import org.slf4j.LoggerFactory;
 @LoopOwned
 public final class SlowConsumerReporter implements SlowConsumerListener {
 
-    /** A session with a description for log lines: its name, user, protocol and client product. */
-    public interface DescribedSession {
-
-        String description();
-    }
-
     private static final Logger LOG = LoggerFactory.getLogger(SlowConsumerReporter.class);
 
     private final Loop loop;
@@ -91,11 +85,7 @@ public final class SlowConsumerReporter implements SlowConsumerListener {
         String where = "queue '" + consumer.queue() + "' in vhost '" + consumer.virtualHost() + "'";
         return consumer.client() == null
                 ? "offline subscription of " + where
-                : "consumer '" + consumer.tag() + "' of " + where + " on connection " + session(consumer.client());
-    }
-
-    private static String session(Object session) {
-        return session instanceof DescribedSession connected ? connected.description() : session.toString();
+                : "consumer '" + consumer.tag() + "' of " + where + " on connection " + consumer.client().description();
     }
 
     private static String age(SlowConsumerEvent consumer) {

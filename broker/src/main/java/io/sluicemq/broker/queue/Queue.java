@@ -2,8 +2,10 @@ package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.topology.TopologyOperations.QueueLocks;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
@@ -41,7 +43,7 @@ public final class Queue {
     private final QueueGauges gauges;
     private final QueuePersistence persistence;
     private final QueueAlarmState alarm = new QueueAlarmState();
-    private @Nullable Object lockHolder;
+    private @Nullable QueueLocks lockHolder;
 
     public Queue(QueueDefinition definition, QueueHost host) {
         this.definition = definition;
@@ -101,7 +103,7 @@ public final class Queue {
         }
     }
 
-    public @Nullable Object owner() {
+    public @Nullable ConnectionIdentity owner() {
         return parts.owner;
     }
 
@@ -118,16 +120,16 @@ public final class Queue {
     }
 
     /** Returns who has temporary exclusive use, or null. Unlike the owner, it is confined to the queue's loop. */
-    public @Nullable Object lockHolder() {
+    public @Nullable QueueLocks lockHolder() {
         return lockHolder;
     }
 
-    public void lockHolder(@Nullable Object holder) {
+    public void lockHolder(@Nullable QueueLocks holder) {
         lockHolder = holder;
     }
 
     /** Returns whether the queue is exclusive to another connection. */
-    public boolean isLockedFor(Object client) {
+    public boolean isLockedFor(ConnectionIdentity client) {
         return definition.options().exclusive() && parts.owner != client;
     }
 

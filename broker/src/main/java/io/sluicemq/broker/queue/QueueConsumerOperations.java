@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
@@ -172,7 +173,7 @@ public final class QueueConsumerOperations {
     }
 
     /** See {@link Dispatcher#unackedAtLimit}. */
-    public int unackedAtLimit(Object client) {
+    public int unackedAtLimit(ConnectionIdentity client) {
         return queue.dispatcher.unackedAtLimit(client);
     }
 

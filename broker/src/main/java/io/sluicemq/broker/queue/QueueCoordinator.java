@@ -5,6 +5,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LogEvent;
@@ -162,7 +163,7 @@ final class QueueCoordinator extends QueueState {
     }
 
     @Override
-    public void onSkipped(Object client, DeliveryConstraint constraint) {
+    public void onSkipped(ConnectionIdentity client, DeliveryConstraint constraint) {
         LogEvent.MESSAGE_SKIPPED.log(LOG, services.skipLog(), loop().nanoTime(),
                 "Left a message in {} for other consumers: it exceeds {} of connection {}", toString(),
                 constraint.description(), client.toString());

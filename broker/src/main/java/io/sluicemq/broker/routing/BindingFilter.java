@@ -1,5 +1,6 @@
 package io.sluicemq.broker.routing;
 
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import java.lang.ref.WeakReference;
@@ -12,7 +13,7 @@ import java.util.Map;
  * @param selector the compiled {@value #SELECTOR}, or null
  * @param excluded the connection that last declared the binding with {@value #NO_LOCAL}, or null
  */
-public record BindingFilter(MessageFilter selector, WeakReference<?> excluded) {
+public record BindingFilter(MessageFilter selector, WeakReference<ConnectionIdentity> excluded) {
 
     public static final String SELECTOR = "x-filter-jms-selector";
     public static final String NO_LOCAL = "x-qpid-no-local";
@@ -57,7 +58,7 @@ public record BindingFilter(MessageFilter selector, WeakReference<?> excluded) {
     }
 
     private boolean accepts(Message message, long maxCost) {
-        Object publisher = message.publisher();
+        ConnectionIdentity publisher = message.publisher();
         return (excluded == null || publisher == null || publisher != excluded.get())
                 && (selector == null || selector.cost(message) > maxCost || selector.matches(message));
     }

@@ -8,7 +8,7 @@ import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.bridge.BridgeOperations;
-import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.OutputHold;
@@ -28,7 +28,6 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.memory.UnsentMessageBudget;
 import io.sluicemq.broker.metrics.ProtocolCounters;
-import io.sluicemq.broker.metrics.SlowConsumerReporter;
 import io.sluicemq.broker.transaction.LocalTransaction;
 import io.sluicemq.broker.transaction.ServerXaSession;
 import io.sluicemq.broker.vhost.VirtualHost;
@@ -43,14 +42,12 @@ import java.util.function.Consumer;
  * requests. Owned by the connection's loop.
  */
 @LoopOwned
-public final class ServerSession
-        implements BridgeSession, SlowConsumerReporter.DescribedSession, UnsentMessageBudget.Receiver,
-        Message.PublishingSession {
+public final class ServerSession implements BridgeSession, UnsentMessageBudget.Receiver {
 
     /** Marks the listener of an admin session. */
     public interface AdminListener extends SessionListener {}
 
-    private final WeakReference<ServerSession> weakReference = new WeakReference<>(this);
+    private final WeakReference<ConnectionIdentity> weakReference = new WeakReference<>(this);
     private final SessionSpec spec;
     private final VirtualHost host;
     private final LoopContext context;
@@ -101,7 +98,7 @@ public final class ServerSession
     }
 
     @Override
-    public WeakReference<?> weakReference() {
+    public WeakReference<ConnectionIdentity> weakReference() {
         return weakReference;
     }
 

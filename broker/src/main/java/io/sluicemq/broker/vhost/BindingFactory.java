@@ -9,7 +9,6 @@ import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.ExchangeType;
 import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.routing.RoutingTable;
-import java.lang.ref.WeakReference;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -54,7 +53,7 @@ final class BindingFactory {
         }
         BindingFilter filter = new BindingFilter(
                 text.isEmpty() ? null : selectors.apply(text),
-                BindingFilter.isNoLocal(arguments) ? new WeakReference<>(session) : null);
+                session != null && BindingFilter.isNoLocal(arguments) ? session.weakReference() : null);
         return of(spec, RoutingArguments.of(arguments).withFilter(filter));
     }
 

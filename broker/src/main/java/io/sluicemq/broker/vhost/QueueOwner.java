@@ -1,11 +1,12 @@
 package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 
 /** A session that declares queues. It owns those that are exclusive or are deleted with its connection. */
-public interface QueueOwner {
+public interface QueueOwner extends ConnectionIdentity {
 
     UserPrincipal principal();
 

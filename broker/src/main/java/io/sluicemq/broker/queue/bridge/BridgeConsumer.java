@@ -8,6 +8,7 @@ import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgeConsumerTarget;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -38,7 +39,7 @@ public final class BridgeConsumer {
      * @param skipped the messages that the peer refused on this connection; accessed only on the queue's loop
      */
     public record Client(
-            Object connection,
+            ConnectionIdentity connection,
             Loop loop,
             BridgeConsumerTarget target,
             String node,

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.InDoubtMessages;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.queue.checkpoint.RecoveredTransfers;
@@ -98,7 +99,7 @@ public final class QueueBridges {
     public void restore(RecoveredTransfers transfers, QueuePager pager) {
         lastNumber = transfers.lastNumber();
         QueueConsumer holder = new QueueLoopTarget(entry -> hold(transfers, entry), reason -> {})
-                .newConsumer(queue, "in-doubt", null, "link");
+                .newConsumer(queue, "in-doubt", null, ConnectionIdentity.named("link"));
         holder.end();
         for (int level = 0; level < queue.ready.levels() && !transfers.isEmpty(); level++) {
             for (var each : queue.ready.findRecovered(level, position -> transfers.at(position) != null).entrySet()) {

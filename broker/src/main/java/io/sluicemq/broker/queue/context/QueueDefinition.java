@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.context;
 
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.queue.options.QueueOptions;
@@ -14,5 +15,5 @@ import org.jspecify.annotations.Nullable;
  * @param owner the connection that has exclusive use of the queue or whose close deletes it; may be null
  */
 public record QueueDefinition(
-        QueueSpec spec, QueueOptions options, long id, boolean durable, @Nullable Object owner,
+        QueueSpec spec, QueueOptions options, long id, boolean durable, @Nullable ConnectionIdentity owner,
         CapacityAccount account) {}

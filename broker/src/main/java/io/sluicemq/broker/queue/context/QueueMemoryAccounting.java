@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.context;
 
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
@@ -38,7 +39,7 @@ public interface QueueMemoryAccounting {
      * @param client the identity of the receiving connection; null if the hold ends without its help
      * @param retained whether the queue {@linkplain #retain retains} the message meanwhile
      */
-    OutputHold holdOutput(@Nullable Object client, Message message, boolean retained);
+    OutputHold holdOutput(@Nullable ConnectionIdentity client, Message message, boolean retained);
 
     UnackedAllowance.Pool unackedPool();
 }

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.dispatch;
 
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.LoopOwned;
@@ -20,7 +21,7 @@ final class ConsumerMemoryTracker {
     private final QueueState queue;
     private final Runnable dispatch;
     /** By connection, so that gets and resubscriptions do not evade the limit. Null until first needed. */
-    private @Nullable Map<Object, UnackedAllowance> allowances;
+    private @Nullable Map<ConnectionIdentity, UnackedAllowance> allowances;
 
     ConsumerMemoryTracker(QueueState queue, Runnable dispatch) {
         this.queue = queue;
@@ -74,7 +75,7 @@ final class ConsumerMemoryTracker {
         });
     }
 
-    int unackedAtLimit(Object client) {
+    int unackedAtLimit(ConnectionIdentity client) {
         UnackedAllowance allowance = allowances == null ? null : allowances.get(client);
         return allowance != null && allowance.isExhausted() ? allowance.messages() : 0;
     }

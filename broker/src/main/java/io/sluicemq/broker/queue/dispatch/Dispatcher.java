@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue.dispatch;
 
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
@@ -424,7 +425,7 @@ public final class Dispatcher {
     }
 
     /** Returns the number of a connection's unacknowledged messages if it may receive no more, otherwise 0. */
-    public int unackedAtLimit(Object client) {
+    public int unackedAtLimit(ConnectionIdentity client) {
         return consumerMemory.unackedAtLimit(client);
     }
 

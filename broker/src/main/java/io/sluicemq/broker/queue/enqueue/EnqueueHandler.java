@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.enqueue;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
@@ -138,7 +139,7 @@ public final class EnqueueHandler {
         return true;
     }
 
-    private boolean isExcludedByNoLocal(@Nullable Object publisher) {
+    private boolean isExcludedByNoLocal(@Nullable ConnectionIdentity publisher) {
         return options.noLocal() && queue.owner != null && publisher == queue.owner;
     }
 

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.entry;
 
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import org.jspecify.annotations.Nullable;
@@ -10,7 +11,7 @@ public interface CommittedMessage {
     /** The metadata that a queue needs to index a message without reading it; see {@link Message}. */
     record Metadata(
             int headerBytes, int bodyBytes, int priority, long ttlMillis, long notBeforeMillis,
-            @Nullable Object publisher) {
+            @Nullable ConnectionIdentity publisher) {
 
         public static Metadata of(Message message) {
             return new Metadata(

@@ -6,6 +6,7 @@ import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.DeliveryConstraint;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
@@ -39,7 +40,7 @@ public final class QueueConsumer {
     private final ConsumerSpec spec;
     private final ConsumerTarget sink;
     private final Loop clientLoop;
-    private final Object client;
+    private final ConnectionIdentity client;
 
     /** Null if it can receive every message. */
     private final @Nullable DeliveryConstraint constraint;
@@ -91,7 +92,7 @@ public final class QueueConsumer {
     public boolean scans;
 
     /** @param client the identity of its connection */
-    public QueueConsumer(ConsumerSpec spec, ConsumerTarget sink, Loop clientLoop, Object client) {
+    public QueueConsumer(ConsumerSpec spec, ConsumerTarget sink, Loop clientLoop, ConnectionIdentity client) {
         this.spec = spec;
         this.sink = sink;
         this.constraint = sink.constraint();
@@ -180,7 +181,7 @@ public final class QueueConsumer {
         return settledMessages;
     }
 
-    public Object client() {
+    public ConnectionIdentity client() {
         return client;
     }
 

@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.entry;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -29,7 +30,7 @@ public interface QueueEntryOwner {
     void onMessageReleased();
 
     /** Called on the queue's loop when a consumer of this connection first skips a message that it cannot receive. */
-    void onSkipped(Object client, DeliveryConstraint constraint);
+    void onSkipped(ConnectionIdentity client, DeliveryConstraint constraint);
 
     /** Called on the queue's loop to read a paged-out unacknowledged message; see {@link Delivery#reloadMessage}. */
     void readUnacked(QueueEntry entry, Loop caller, Consumer<@Nullable Message> callback);

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.pending;
 
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
@@ -34,7 +35,7 @@ public abstract class QueueState implements QueueEntryOwner {
     /** Whether the queue and its persistent messages survive a restart. */
     public final boolean durable;
     /** The identity of the connection that has exclusive use of the queue or whose close deletes it, or null. */
-    public final @Nullable Object owner;
+    public final @Nullable ConnectionIdentity owner;
 
     public final QueueJournal journal;
     public final DeadLetterSink deadLetters;

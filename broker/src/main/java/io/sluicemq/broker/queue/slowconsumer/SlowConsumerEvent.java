@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param others the number of other consumers of the queue
  */
 public record SlowConsumerEvent(
-        String queue, String virtualHost, @Nullable Object client, String tag, SlowConsumerSettings settings,
+        String queue, String virtualHost, @Nullable ConnectionIdentity client, String tag, SlowConsumerSettings settings,
         LagMeasurement lag,
         List<String> exceeded, long sinceMillis, int others) {
 

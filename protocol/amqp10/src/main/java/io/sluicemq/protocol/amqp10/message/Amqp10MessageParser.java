@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp10.message;
 
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.protocol.common.jms.JmsRules;
@@ -400,7 +401,7 @@ public final class Amqp10MessageParser {
      * @param publisher the publishing broker session
      * @param nowMillis the current time in epoch milliseconds
      */
-    public Message toMessage(String exchange, String routingKey, Object publisher, long nowMillis) {
+    public Message toMessage(String exchange, String routingKey, ConnectionIdentity publisher, long nowMillis) {
         Message message = new Message(
                 Amqp10MessageFormat.INSTANCE,
                 exchange,

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.artemis.message;
 
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.protocol.artemis.codec.PacketReader;
@@ -38,7 +39,7 @@ public record IncomingCoreMessage(@Nullable String address, CoreHeader header, b
         return checked.bytes() == header.bytes() ? this : new IncomingCoreMessage(address, checked, body);
     }
 
-    public Message toMessage(String exchange, String routingKey, @Nullable Object publisher, long nowMillis) {
+    public Message toMessage(String exchange, String routingKey, @Nullable ConnectionIdentity publisher, long nowMillis) {
         long ttl = header.expiration() <= 0 ? Message.NO_TTL : Math.max(0, header.expiration() - nowMillis);
         Message message = new Message(
                 CoreMessageFormat.INSTANCE, exchange, routingKey, List.of(), header.bytes(), body, header.durable(),

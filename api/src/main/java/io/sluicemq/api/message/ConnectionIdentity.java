@@ -1,0 +1,33 @@
+package io.sluicemq.api.message;
+
+import java.lang.ref.WeakReference;
+
+/**
+ * A client connection as messages, queues and bindings know it: compared by reference, for exclusive queues and no-local
+ * consumers. {@code toString} returns its name. Any event loop may compare it.
+ */
+public interface ConnectionIdentity {
+
+    /** Returns an identity for work that has no connection. */
+    static ConnectionIdentity named(String name) {
+        return new ConnectionIdentity() {
+            @Override
+            public String toString() {
+                return name;
+            }
+        };
+    }
+
+    /**
+     * Returns the reference for holders that can outlive the connection. A session returns the same one on every call,
+     * because each of its messages needs it.
+     */
+    default WeakReference<ConnectionIdentity> weakReference() {
+        return new WeakReference<>(this);
+    }
+
+    /** Describes the connection in log lines, for example by its name, user, protocol and client product. */
+    default String description() {
+        return toString();
+    }
+}
